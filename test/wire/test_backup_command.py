@@ -1,48 +1,21 @@
 """`troupe backup` and `troupe restore`."""
 
 import json
-import os
-import pathlib
-import subprocess
 import unittest
-from typing import Any
 
-from harness import Server, pub, wait_until
+from harness import Server, wait_until
 from harness.backup import restore, snapshot
+from harness.backup_case import ACCOUNTS, B, BackupCase
 from harness.commands import command, texts
 from harness.consumers import Reader, seqs
 from harness.jetstream import Asker
 from harness.reload_case import troupe_only
-from harness.replica_case import Caller, ReplicaCase
+from harness.replica_case import Caller
 from harness.stored import streams_of
-
-ACCOUNTS = """accounts { A { jetstream: enabled, users: [{user: a, password: p}] }, "../B" { jetstream: enabled, users: [{user: b, password: p}] }
-  SYS { users: [{user: sys, password: p}] } }
-system_account: SYS
-no_auth_user: a
-"""
-B = {"user": "b", "pass": "p"}
 
 
 @troupe_only
-class Backups(ReplicaCase):
-    def setUp(self) -> None:
-        self.to = pathlib.Path(self.folder()) / "backups"
-
-    def single(self) -> tuple[Server, Caller]:
-        server = self.start(ACCOUNTS)
-        return server, Caller(self, server)
-
-    def backup(self, server: Server, *args: str, code: int = 0) -> dict[str, str]:
-        return texts(command(server, "backup", str(self.to), *args, code=code), "failed" if code else "saved")
-
-    def restore(self, server: Server | None, *args: str, code: int = 0) -> list[Any]:
-        return command(server, "restore", str(self.to), *args, code=code)
-
-    def fill(self, a: Caller, count: int, size: int = 10) -> None:
-        a.c.send(b"".join(pub(f"s.{n % 7}", os.urandom(size)) for n in range(count - 1)))
-        a.store("s.last")
-
+class Backups(BackupCase):
     def test_only_the_command_restores_beyond_the_subjects_of_an_account(self) -> None:
         server = self.start(ACCOUNTS)
         a = Asker(self, server)
@@ -218,8 +191,7 @@ class Backups(ReplicaCase):
 
     def test_a_backup_of_format_1(self) -> None:
         """The archive is never written again. It has two runs."""
-        self.to.mkdir()
-        subprocess.run(["tar", "-xzf", pathlib.Path(__file__).parent / "golden/stores/backup-1.tar.gz", "-C", self.to], check=True)
+        self.unpack("backup-1")
         server, a = self.single()
         self.restore(server)
         self.assertEqual(a.bodies(), {1: b"1", 3: b"3", 4: b"4"})

@@ -1,0 +1,179 @@
+"""The directory of `troupe backup`: encryption, `--keep`, earlier releases; and the metrics of backups."""
+
+import fcntl
+import json
+import os
+import shutil
+import subprocess
+import time
+import unittest
+
+from harness import Server
+from harness.backup_case import ACCOUNTS, BackupCase
+from harness.commands import command, texts
+from harness.consumers import Reader, seqs
+from harness.reload_case import troupe_only
+from harness.replica_case import Caller
+from harness.server import server_binary
+from harness.status_case import metric
+from harness.stored import files_of, streams_of
+
+KEY = "dGhpcyBrZXkgb3BlbnMgb25seSBhIHRlc3QncyBkYXQ="
+TIME, AGE = "troupe_jetstream_backup_time_seconds", "troupe_jetstream_backup_age_seconds"
+
+
+@troupe_only
+class Sets(BackupCase):
+    def key(self, text: str = KEY, encoding: str = "ascii") -> tuple[str, str]:
+        path = self.to.parent / "key"
+        path.write_bytes(text.encode(encoding))
+        return "--key-file", str(path)
+
+    def runs(self) -> list[int]:
+        return sorted(int(path.parent.stem) for path in self.to.glob("*/manifest.json"))
+
+    def refusal(self, *args: str) -> str:
+        return str(self.restore(None, "--dry-run", *args, code=1)[0])
+
+    def test_an_encrypted_backup_shows_nothing_and_needs_its_key(self) -> None:
+        server, a = self.single()
+        a.create("SALARIES", subjects=["salaries.>"])
+        a.consumer("auditors", "SALARIES")
+        for _ in range(2):
+            a.store("salaries.board", "a fortune")
+            self.assertIn("1 of them new", self.backup(server, *self.key())["A SALARIES"])
+        files = files_of(str(self.to))
+        self.assertNotRegex(str(files), "SALARIES|salaries|auditors|fortune|S2sTwO")
+        self.assertIn("give its key with --key-file", self.refusal())
+        self.assertIn("another key", self.refusal(*self.key(KEY.lower())))
+        self.assertIn("line 1 has other", self.refusal(*self.key(f"key: {KEY}")))
+        self.assertNotIn(KEY, self.refusal("--key-file", KEY))
+        for wrong in ((), self.key(KEY.lower())):
+            self.backup(server, "--keep", "1", *wrong, code=1)
+        self.assertEqual(files_of(str(self.to)), files)
+        fresh, there = self.single()
+        self.restore(fresh, *self.key(KEY + "\r\n", "utf-16"))
+        self.assertEqual(streams_of(there), streams_of(a))
+        (self.to / "2.run/manifest.json").write_text(json.dumps({"format": 1}))
+        self.assertIn("is not encrypted", self.refusal(*self.key()))
+        shutil.copy(self.to / "1.run/manifest.json", self.to / "2.run")
+        self.assertIn("belongs to another run", self.refusal(*self.key()))
+
+    def test_a_changed_file_is_found_and_the_next_run_does_without_it(self) -> None:
+        server, a = self.single()
+        for name in "ST":
+            a.create(name)
+            a.store(name, os.urandom(300_000).hex())
+            a.store(name)
+        for key, suffix, block in (((), "s2", 256 << 10), (self.key(), "sealed", (256 << 10) + 29)):
+            self.backup(server, *key)
+            part = self.to / f"1.run/1.{suffix}"
+            own, other = part.read_bytes(), part.with_stem("2").read_bytes()
+            for bad in (own[:block], own + b"\0", own[block:2 * block] + own[:block] + own[2 * block:], other,
+                        own[:-1] + bytes([own[-1] ^ 1])):
+                part.write_bytes(bad)
+                self.assertIn(str(part), str(texts(self.restore(None, "--dry-run", *key, code=1), "failed")))
+            self.assertIn(str(part), str(texts(command(server, "backup", str(self.to), *key), "warning")))
+            self.restore(None, "--dry-run", *key)
+            shutil.rmtree(self.to)
+
+    def test_a_plain_backup_of_an_encrypted_store_warns(self) -> None:
+        def warnings(server: Server, *args: str) -> list[str]:
+            return [line["text"] for line in command(server, "backup", self.folder(), *args) if line["event"] == "warning"]
+
+        server = self.start(ACCOUNTS + "jetstream { key: secret }\n")
+        self.assertIn("this backup is NOT", warnings(server)[0])
+        self.assertEqual(warnings(server, *self.key()) + warnings(self.single()[0]), [])
+
+    def test_keep_bounds_a_bucket_with_a_key_that_never_changes(self) -> None:
+        server, a = self.single()
+        a.create("S", subjects=["s.>"], max_msgs_per_subject=1)
+        states = {}
+        for run in range(1, 21):
+            a.store(f"s.once.{run}")
+            self.fill(a, 8, 10_000)
+            states[run] = streams_of(a) if run > 18 else None
+            self.backup(server, "--keep", "2")
+            self.assertLess(sum(map(len, files_of(str(self.to)).values())), 4 * 70_000)
+        self.assertEqual((self.runs(), json.loads((self.to / "20.run/manifest.json").read_text())["format"]), ([19, 20], 1))
+        self.assertLess(len(list(self.to.iterdir())), 5)
+        for run in self.runs():
+            fresh, there = self.single()
+            self.restore(fresh, "--run", str(run))
+            self.assertEqual(streams_of(there), states[run])
+        self.assertIn("run 18 was freed", self.refusal("--run", "18"))
+
+    def test_partial_and_empty_runs_push_no_complete_one_out(self) -> None:
+        server, a = self.single()
+        a.create("S")
+        self.backup(server)
+        self.backup(server, "--keep", "1", "--stream", "S")
+        self.backup(self.single()[0], "--keep", "1")
+        self.assertEqual(self.runs(), [1, 3])
+
+    def test_a_run_stays_while_a_restore_reads_it(self) -> None:
+        server, a = self.single()
+        for number in range(40):
+            a.create(f"{number}{'S' * 240}", storage="memory")
+        self.backup(server)
+        source, sink = os.pipe()
+        fcntl.fcntl(sink, fcntl.F_SETPIPE_SZ, 4096)  # its lines hold the restore up
+        with subprocess.Popen([server_binary(), "restore", self.to, "--dry-run"], stdout=sink) as reading, open(source, "rb", 0) as lines:
+            os.close(sink)
+            lines.read(1)
+            self.restore(None, "--dry-run")
+            server, a = self.single()
+            a.create("S")
+            self.assertIn("run 1 stays", command(server, "backup", str(self.to), "--keep", "1")[-1]["text"])
+            lines.readall()
+        self.assertEqual(reading.returncode, 0)
+        self.backup(server, "--keep", "1")
+        self.assertEqual(self.runs(), [3])
+
+    def check_stored(self, name: str, *key: str) -> None:
+        """Two runs of S, its copy and its consumer, which has acknowledged the second of two deliveries."""
+        self.unpack(name)
+        server, a = self.single()
+        self.restore(server, *key)
+        self.assertEqual((a.bodies(), len(a.bodies("COPY"))), ({1: b"1", 2: b"2", 4: b"4", 5: b"5"}, 5))
+        self.assertEqual(seqs(Reader(self, server).drain()), [4, 5])
+        for run, keep in ((3, ()), (4, ("--keep", "1"))):
+            a.store("s.a", "new")
+            self.assertEqual(self.backup(server, *key, *keep)["A S"], f"{run + 2} messages, 1 of them new; 1 consumer")
+            fresh, there = self.single()
+            self.restore(fresh, *key)
+            self.assertEqual((there.bodies(), there.api("CONSUMER.INFO.S.C")["num_ack_pending"]), (a.bodies(), 3))
+
+    def test_a_directory_of_the_first_release_is_restored_and_continued(self) -> None:
+        self.check_stored("backup-221aea66")
+
+    def test_a_directory_of_format_2_is_restored_and_continued(self) -> None:
+        self.check_stored("backup-2", *self.key())
+
+    def test_only_a_whole_and_good_run_counts_in_the_metrics(self) -> None:
+        self.form(ACCOUNTS + "jetstream: enabled\n")
+        lone = self.stream("LONE", replicas=1)
+        via, other = self.others(lone)
+
+        def has_sample(server: Server, family: str) -> bool:
+            return f"\n{family}{{" in server.http("/metrics")[2].decode()
+
+        self.backup(via.server, "--account", "A")
+        self.assertFalse(has_sample(via.server, TIME))
+        Caller(self, via.server).store("lone.a", os.urandom(50_000).hex())
+        limited = ["sh", "-c", 'trap "" XFSZ; ulimit -f 20; exec "$@"', "sh", server_binary()]
+        failed = subprocess.run([*limited, "backup", self.to, str(via.server.process.pid)], capture_output=True, text=True, check=False)
+        self.assertIn("1 FAILED", failed.stdout)
+        self.assertEqual((metric(via.server, TIME), has_sample(via.server, AGE)), (0, False))
+        began = int(time.time())
+        self.backup(via.server)
+        self.backup(via.server, *self.key(), code=1)
+        via.kill()
+        via.start()
+        self.assertTrue(began <= metric(via.server, TIME, cluster_name=via.server.json("/varz")["cluster"]["name"]) <= time.time())
+        self.assertLessEqual(metric(via.server, AGE), time.time() - began)
+        self.assertFalse(has_sample(other.server, TIME))
+
+
+if __name__ == "__main__":
+    unittest.main()
