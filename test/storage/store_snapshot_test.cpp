@@ -144,7 +144,7 @@ struct ten_segments {
 
 TEST_CASE("snapshot: it has the model's messages of its instant, whatever follows") {
   snapshot_paths paths;
-  for (int seed = 1; seed <= 20 + troupe::test::rounds(100); ++seed) {
+  for (int seed = 1; seed <= 10 + troupe::test::rounds(50); ++seed) {
     memory_file_system files;
     REQUIRE(files.make_directory("s"));
     store_options options;

@@ -211,13 +211,13 @@ class Events(Application):
     """A stream with a reader, a mirror, and two streams that source it; one of those is a work queue."""
 
     def __init__(self) -> None:
-        super().__init__(Worker("EVENTS"), Worker("TODO"))
+        super().__init__(Worker("EVENTS"), Worker("TASKS"))
 
     async def create(self, site: Site) -> None:
         await add_stream(site.js, "EVENTS", subjects=["events"], compression="s2")
         await add_stream(site.js, "MIRROR", mirror=api.StreamSource("EVENTS"))
         await add_stream(site.js, "ALL", sources=[api.StreamSource("EVENTS")])
-        await add_stream(site.js, "TODO", sources=[api.StreamSource("EVENTS")], retention="workqueue")
+        await add_stream(site.js, "TASKS", sources=[api.StreamSource("EVENTS")], retention="workqueue")
         for worker in self.workers:
             await worker.create(site.js)
 
@@ -231,9 +231,10 @@ class Events(Application):
         await publish(site.js, "events", 0)
         for name in ("MIRROR", "ALL"):
             copies = await copies_until_end(site.js, name, "events")
-            assert copies == events, f"{name} has {copies} of {len(events)} events"
+            self.check_instant(len(copies), backup, name)  # it may have been saved later than its origin
+            assert copies == list(range(1, max(len(events), len(copies)) + 1)), f"{name} has {copies} of {len(events)} events"
         for worker in self.workers:
-            await worker.judge(site.js, backup, set(events), set(events))
+            await worker.judge(site.js, backup, set(events), self.writes.possible(backup))
 
 
 class Outbox(Application):
