@@ -190,9 +190,13 @@ bool has_stale_index(file_system& files, const std::string& folder) {
   if (!sum || *sum == 0) return false;
   std::string wanted;
   format::put_fixed(wanted, *sum);
-  auto index = read_file(files, folder + "/msgs/index.db");
-  if (!index) index = read_file(files, folder + "/msgs/" + std::to_string(number) + ".idx");
-  return !index || index->find(wanted) == std::string::npos;
+  // 2.9 has two files for a block, and does not always renew the first.
+  const std::string block = folder + "/msgs/" + std::to_string(number);
+  for (const std::string& path : {folder + "/msgs/index.db", block + ".idx", block + ".fss"})
+    if (const auto index = read_file(files, path);
+        index && index->find(wanted) != std::string::npos)
+      return false;
+  return true;
 }
 
 result<go_mark> read_go_mark(file_system& files, const go_folder& folder) {

@@ -133,6 +133,13 @@ void go_recovery::compare_messages(const go_folder& folder, survey& found) const
   if (const auto done = read_go_group(files_, path, add); !done)
     return found.cannot_read(label, path, done.error());
   if (!has_crashed_ && !log.has_changes()) return;
+  const auto add_acks = [&](go_op op, std::string_view data) {
+    return log.add_worker_entry(op, data);
+  };
+  if (const auto config = read_stream_config(assigned->stream.config);
+      config && config->retention == retention_policy::workqueue)
+    for (const auto& [name, placed] : assigned->consumers)
+      if (has_log(placed)) (void)read_go_group(files_, log_folder(placed.group), add_acks);
   const auto end = read_go_messages(files_, folder.path, folder.name,
                                     {[&](const message_view& m) { log.add_stored(m); }, {}});
   const std::string missing = end ? log.missing(end->last, end->last_time) : "";

@@ -28,6 +28,14 @@ bool go_stream_log::add_entry(go_op op, std::string_view data) {
   return add_message(inner, in.rest());
 }
 
+bool go_stream_log::add_worker_entry(go_op op, std::string_view data) {
+  if (op != go_op::ack) return true;
+  format::byte_reader in{data};
+  in.number(); // of the delivery
+  deleted_.insert(in.number());
+  return in.ok();
+}
+
 bool go_stream_log::add_snapshot(std::string_view data) {
   if (data.starts_with('{')) { // before 2.10
     json_reader reader;

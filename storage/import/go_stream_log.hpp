@@ -21,6 +21,8 @@ class go_stream_log {
 public:
   /// First the whole log. False: `data` is malformed.
   bool add_entry(go_op op, std::string_view data);
+  /// Of a work queue also the logs of its consumers, since an ack deletes its message.
+  bool add_worker_entry(go_op op, std::string_view data);
   bool has_changes() const { return !proposals_.empty() || !deleted_.empty() || !purges_.empty(); }
   /// Then each message of the files.
   void add_stored(const message_view& message);

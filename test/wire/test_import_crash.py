@@ -17,6 +17,7 @@ STREAMS = "jetstream/$G/streams"
 CONSUMERS = {"each": {}, "all": {"ack_policy": "all"}, "none": {"ack_policy": "none"}, "reset": {}}
 MISSING = {
     "MESSAGE": "the messages after sequence 5", "LARGE": "the messages after sequence 5", "DELETE": "the deletion of a message",
+    "JOBS": "the deletion of a message",
     "PURGE": "a purge", "KEEP": "a purge", "GONE": "its deletion", "NEW": "its creation", "UPDATE": "its last update",
     'UPDATE: consumer "gone"': "its deletion", 'UPDATE: consumer "new"': "its creation", 'UPDATE: consumer "changed"': "its last update",
 }
@@ -91,9 +92,9 @@ class RecentCluster(CrashCase):
             expected["reset"] = [0, 2, 0, 0, 4]
 
         def has_applied() -> bool:
-            """nats-server does not wait for its log with all of these."""
-            found = nodes[0].server.json("/jsz?consumers=1")["account_details"][0]["stream_detail"][0]["consumer_detail"]
-            return all([c["delivered"]["consumer_seq"], c["num_ack_pending"]] == expected[c["name"]][:3:2] for c in found)
+            """nats-server does not wait for its log with all of these. The bytes: last delivery, its sequence, pending acks."""
+            files = {name: pathlib.Path(nodes[0].store, STREAMS, "S/obs", name, "o.dat") for name in CONSUMERS}
+            return all(file.exists() and list(file.read_bytes()[4:7]) == expected[name][:3] for name, file in files.items())
 
         wait_until(has_applied, "the logs")
         self.cluster.kill()
@@ -116,7 +117,11 @@ class RecentCluster(CrashCase):
             self.make("BATCH", allow_atomic=True)
         for name in ("gone", "changed"):
             add_consumer(a, "UPDATE", name)
-        earlier = self.copy_streams(nodes[0], 2)
+        self.make("JOBS", retention="workqueue")
+        add_consumer(a, "JOBS", "C")
+        earlier = self.copy_streams(nodes[0], 3)
+        a.ask(fetch_one(a, "JOBS", "C"), "+ACK")
+        wait_until(lambda: a.api("STREAM.INFO.JOBS")["state"]["messages"] == 4, "the ack")
         a.publish("MESSAGE.0", "late")
         a.publish("LARGE.0", "x" * 100_000)
         if self.is_recent:
@@ -178,21 +183,6 @@ class Alone(CrashCase):
             server.kill()
             ours, said = self.imported(store)
             self.assertEqual((streams_of(ours), said), (expected, ""))
-
-    def test_an_acknowledged_job_is_removed(self) -> None:
-        server = self.go(recent_go_server(), store := self.folder())
-        a, stream = Asker(self, server), pathlib.Path(store, STREAMS, "S")
-        a.create("S", retention="workqueue")
-        add_consumer(a, "S", "C")
-        for _ in range(3):
-            a.publish("S", "job")
-        block = (stream / "msgs/1.blk").read_bytes()
-        a.ask([fetch_one(a, "S", "C") for _ in range(2)][1], "+ACK")
-        server.stop()
-        (stream / "msgs/1.blk").write_bytes(block)
-        (stream / "msgs/index.db").unlink()
-        ours = self.imported(store)[0]
-        wait_until(lambda: [one["seq"] for one in messages_of(ours, "S")] == [1, 3], "the removal")
 
     def test_half_an_atomic_batch_is_refused(self) -> None:
         server = self.go(recent_go_server(), store := self.folder())
