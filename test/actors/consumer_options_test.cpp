@@ -237,6 +237,9 @@ TEST_CASE_METHOD(queue_bench, "dead letters: refused ones are tried seldom, and 
   store().remove_before(stream_seq{101});
   after(5s);
   CHECK(c().take_letter_trouble(now).lost == 99);
+  observe::job_snapshot jobs;
+  c().letters()->describe(jobs);
+  CHECK(numbers{jobs.stored_letters, jobs.lost_letters, jobs.waiting_letters} == numbers{1, 99, 0});
 }
 
 TEST_CASE("dead letters: the headers of NATS give no orders, however often a message dies") {

@@ -12,6 +12,7 @@ from harness.certificates import client_context
 from harness.jetstream import Asker
 from harness.mqtt import MqttCase, mqtt_config, publish_packet
 from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
+from harness.openmetrics import parse
 from harness.reload_case import troupe_only
 from harness.status_case import problems
 from harness.tls_case import CA, tls
@@ -50,6 +51,12 @@ class RateLimits(MqttCase):
         (found,) = wait_until(lambda: problems(self.node, "rate_limited"), "the problem")
         self.assertEqual((found["user"], found["title"]), ("slow", 'Client "importer" is paced by a rate limit'))
         self.assertIn("its user may publish 200 messages a second", found["reason"])
+
+    def test_messages_that_wait_are_counted(self) -> None:
+        self.begin(config("bytes: 1000"))
+        self.of("slow").send(pub("a", "x" * 1200) + pub("a", "x") * 50).fence()
+        self.of("free").send(pub("b", "x") * 100).fence()
+        self.assertEqual(sum(parse(self.node.http("/metrics")[2].decode())["troupe_paced_messages"]["samples"].values()), 50)
 
     def test_an_account_by_bytes_also_over_mqtt(self) -> None:
         self.begin(config(account="bytes: 10000"))

@@ -31,6 +31,7 @@ var checks = []check{
 	{"reconnect after a restart", reconnect},
 	{"lame duck", lameDuck},
 	{"jetstream: key-value", keyValue},
+	{"jetstream: pinned keys", pinnedKeys},
 	{"jetstream: workers over a kill", workersOverAKill},
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,6 +55,34 @@ func keyValue(r *run) {
 	keys, err := kv.Keys(ctx)
 	r.must(err, "keys")
 	r.equal(keys, []string{"key"}, "keys after the lease has ended")
+}
+
+// The operator pins keys. The application declares the same bucket and consumer without them.
+func pinnedKeys(r *run) {
+	version, err := exec.Command(r.binary, "--version").Output()
+	r.must(err, "version")
+	if !strings.Contains(string(version), "troupe") {
+		return // nats-server only stores these keys
+	}
+	js, ctx := r.jetStream(r.start(-1, r.storeConfig()))
+	_, err = js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b",
+		Metadata: map[string]string{"troupe.linearizable": "true", "troupe.pinned": "true"}})
+	r.must(err, "the operator's bucket")
+	_, err = js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b"})
+	r.must(err, "CreateKeyValue")
+	_, err = js.CreateOrUpdateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "b", History: 2})
+	r.must(err, "CreateOrUpdateKeyValue")
+	stream, err := js.Stream(ctx, "KV_b")
+	r.must(err, "stream")
+	r.equal(stream.CachedInfo().Config.Metadata["troupe.linearizable"], "true", "the bucket's key")
+	_, err = js.CreateOrUpdateConsumer(ctx, "KV_b", jetstream.ConsumerConfig{Durable: "W",
+		Metadata: map[string]string{"troupe.dead_letter": "dead", "troupe.pinned": "true"}})
+	r.must(err, "the operator's consumer")
+	_, err = js.CreateConsumer(ctx, "KV_b", jetstream.ConsumerConfig{Durable: "W"})
+	r.must(err, "CreateConsumer")
+	consumer, err := js.CreateOrUpdateConsumer(ctx, "KV_b", jetstream.ConsumerConfig{Durable: "W", MaxDeliver: 5})
+	r.must(err, "CreateOrUpdateConsumer")
+	r.equal(consumer.CachedInfo().Config.Metadata["troupe.dead_letter"], "dead", "the consumer's key")
 }
 
 // A thousand connections share a work queue. The server is killed halfway: no job is lost, and none

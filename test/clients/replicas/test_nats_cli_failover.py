@@ -82,6 +82,7 @@ class NatsTool(unittest.TestCase):
             for command in ("stream add JOBS --subjects jobs.* --retention work --replicas 3 --defaults",
                             "stream add DEAD --subjects dead --replicas 3 --defaults", "consumer add DEAD all --pull --defaults",
                             f"consumer add JOBS work --pull --backoff linear --backoff-min 1h --backoff-max 2h {options} --defaults",
+                            "consumer edit JOBS work --metadata troupe.pinned=true -f", "consumer edit JOBS work --metadata team=a -f",
                             "kv add keys --replicas 3 --metadata troupe.linearizable=true", "kv put keys k before",
                             *(f"pub --jetstream -H Nats-Msg-Id:{job} jobs.{job[0]} {job}" for job in ("a1", "a2", "b1", "b2"))):
                 self.nats(command)
