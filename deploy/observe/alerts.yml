@@ -374,6 +374,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Dead letters wait or are lost"
           runbook_url: docs/troubleshooting.md#dead_letters
+      - alert: TroupeOptionRemoved
+        expr: troupe_problems{kind="option_removed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: An update has removed an option of a stream or consumer"
+          runbook_url: docs/troubleshooting.md#option_removed
       - alert: TroupeOptionIgnored
         expr: troupe_problems{kind="option_ignored"} > 0
         for: 0m

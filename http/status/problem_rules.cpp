@@ -425,7 +425,8 @@ private:
     // Letters that wait are a problem of their own.
     if (jobs.lacks_letter_target && jobs.waiting_letters == 0)
       add(kind::option_ignored, owner + " has no stream for its dead letters",
-          setting(dead_letter_key) + ", and no other stream takes that subject")
+          setting(dead_letter_key)
+              + ", and no other stream takes that subject, or it has no leader")
           .patience = origin_patience;
     if (!jobs.has_seen_key && (jobs.has_missed_key || lacks_key_tokens(config, stream)))
       add(kind::option_ignored, owner + " orders by a token that its subjects lack",
