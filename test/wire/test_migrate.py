@@ -13,7 +13,7 @@ from harness.consumers import LONG, MS, seqs
 from harness.jetstream import header
 from harness.jetstream_accounts import code
 from harness.jetstream_cluster import Node
-from harness.migration import MIGRATING, PLAIN, MigrationCase, as_user
+from harness.migration import ACCOUNTS, MIGRATING, PLAIN, MigrationCase, as_user
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
 
@@ -191,6 +191,68 @@ class AtRest(MigrationCase):
         self.assertIn("one replica for the move", failures["LOCKED"])
         self.assertEqual(view(self.a, *streams), before)
 
+    def test_the_comparison_knows_all_settings(self) -> None:
+        nodes = self.begin()
+        self.make("S", compression="s2", placement={"cluster": "west"}, max_bytes=10**6, discard="new", allow_atomic=True,
+                  subject_transform={"src": "s.>", "dest": "t.>"}, consumer_limits={"max_ack_pending": 50}, description="d")
+        self.make("SEALED", num_replicas=1)
+        for n in range(6):
+            self.a.store(f"s.{n % 3}", "x" * 500)
+        self.a.store("sealed.a")
+        self.assertNotIn("error", self.a.api("STREAM.UPDATE.SEALED", {**self.a.api("STREAM.INFO.SEALED")["config"], "sealed": True}))
+        for n, config in enumerate((
+                {"backoff": [LONG, 2 * LONG], "max_deliver": 5, "sample_freq": "50%", "num_replicas": 3},
+                {"durable_name": "", "ack_policy": "none", "mem_storage": True, "num_replicas": 1, "inactive_threshold": LONG},
+                {"filter_subjects": ["t.0", "t.2"], "ack_policy": "all", "headers_only": True},
+                {"deliver_policy": "by_start_sequence", "opt_start_seq": 100},
+                {"deliver_policy": "by_start_time", "opt_start_time": "2020-01-01T00:00:00+02:00"},
+                {"deliver_policy": "last_per_subject", "filter_subject": "t.>"}, {"deliver_policy": "last"}, {"deliver_policy": "new"},
+                {"priority_groups": ["g"], "priority_policy": "pinned_client"}, {"filter_subject": "t.none"})):
+            self.a.consumer(f"C{n}", **config)
+            self.reader(nodes[0]).drain(f"S.C{n}")
+        self.a.consumer("IDLE", deliver_policy="last_per_subject", filter_subject="t.>", deliver_subject="nobody", deliver_group="g")
+        self.migrate("--dry-run")
+        self.assertEqual(self.migrate().count("; compared"), 2)
+
+    def test_a_dry_run_finds_the_limits(self) -> None:
+        def limited(limits: str) -> str:
+            return ACCOUNTS.replace("B { jetstream: enabled", f"B {{ jetstream {{ {limits} }}")
+
+        nodes = self.begin("jetstream { migrate: true, max_memory_store: 100KB }\n" + limited("max_file: 100KB, max_consumers: 1"),
+                           go_config="jetstream: enabled\n" + limited("max_mem: 1100"))
+        b = Caller(self, nodes[0].server, **as_user("b"))
+        for client, storage, size in (self.a, "memory", 60_000), (b, "file", 20_000):
+            for name in "FIRST", "SECOND":
+                self.make(name, client, storage=storage)
+                client.store(name.lower() + ".a", "x" * size)
+        self.make("S", b)
+        for name in "C", "D":
+            b.consumer(name)
+        self.make("LOCKED", b, storage="memory", deny_delete=True)
+        b.store("locked.a", "x" * 280)
+        wait_until(lambda: code(b.publish("locked.a", "", header(Nats_Expected_Last_Sequence=99))) == 10002, "the full account")
+        wait_until(lambda: "failed B > LOCKED" in self.migrate("--dry-run", code=1), "the meta leader's figures")
+        expected = {"A SECOND": "no room.*`max_memory_store`", "B SECOND": "no room.*of its account", "B S": "maximum consumers",
+                    "B LOCKED": "one replica for the move"}
+        for events in self.events("--dry-run", code=1), self.events(code=1):
+            failures = {f"{e['account']} {e['stream']}": e["text"] for e in events if e["event"] == "failed"}
+            self.assertEqual(failures.keys(), expected.keys(), failures)
+            for stream, words in expected.items():
+                self.assertRegex(failures[stream], words)
+
+    def test_the_command_tells_that_its_server_has_ended(self) -> None:
+        nodes = self.begin()
+        self.make("S")
+        self.a.consumer()
+        for _ in range(2):
+            self.a.store("s.a")
+        self.a.ask(self.reader(nodes[1]).pull(batch=2).take(2)[1].reply, "+ACK")
+        process = self.start_migrate()
+        wait_until(lambda: "A > S: waiting" in nodes[0].server.json("/statusz")["migration"].get("run", {}).get("step", ""), "the step")
+        nodes[0].kill()
+        self.assertIn("has ended or no longer answers", process.communicate(timeout=60)[0])
+        self.assertEqual(process.returncode, 1)
+
     def test_a_consumer_of_new_messages_keeps_its_start(self) -> None:
         nodes = self.begin()
         self.make("S")
@@ -214,7 +276,9 @@ class AtRest(MigrationCase):
         for one in reader.pull(batch=4).take(4)[1:]:
             self.a.ask(one.reply, "+ACK")
         before = view(self.a, "S")
-        self.assertIn('consumer "C" gets 3 messages again', self.migrate(code=1))
+        for text in self.migrate("--dry-run", code=1), self.migrate(code=1):
+            self.assertRegex(text, 'failed A > S: consumer "C" gets 3 messages again.* sequence 1 has no ack')
+            self.assertNotIn("would move", text)
         self.assertEqual(view(self.a, "S"), before)
         self.assertEqual(reader.pull().next().seq, 5)
         self.assertEqual(self.a.store("s.a"), 6)
@@ -255,11 +319,11 @@ class UnderLoad(MigrationCase):
             if jobs and jobs[-1].body == b"end":
                 return confirmed
 
-    def across(self, move: Any, *consumers: str, **config: Any) -> None:
+    def across(self, move: Any, *consumers: str, max_deliver: int = -1, **config: Any) -> None:
         nodes, done = self.begin(), threading.Event()
         self.make("S", **config)
         for name in consumers:
-            self.a.consumer(name)
+            self.a.consumer(name, max_deliver=max_deliver)
 
         def await_progress() -> None:
             last = self.a.insist("$JS.API.STREAM.INFO.S")["state"]["last_seq"]
@@ -290,6 +354,9 @@ class UnderLoad(MigrationCase):
 
     def test_an_interest_stream(self) -> None:
         self.across(self.migrate, "C", "D", retention="interest")
+
+    def test_a_dry_run_takes_no_busy_consumer_for_stuck(self) -> None:
+        self.across(lambda: (self.migrate("--dry-run"), self.migrate()), "C", "D", retention="interest", max_deliver=1)
 
     def test_a_stream_with_one_replica(self) -> None:
         self.across(self.migrate, "C", num_replicas=1)

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "actors/jetstream/migrate/position_core.hpp"
+#include "protocol/jetstream/stream_config.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe::jetstream {

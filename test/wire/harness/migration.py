@@ -35,9 +35,9 @@ class MigrationCase(ReplicaCase):
     def before_start(self) -> None:
         """Both clusters are planned."""
 
-    def begin(self, config: str = MIGRATING, go_binary: str | None = None) -> list[Node]:
+    def begin(self, config: str = MIGRATING, go_binary: str | None = None, go_config: str = PLAIN) -> list[Node]:
         binary = go_binary or recent_go_server() or self.skipTest("no recent Go server")
-        self.go = JetStreamCluster(self.folder(), [PLAIN] * 3)
+        self.go = JetStreamCluster(self.folder(), [go_config] * 3)
         self.addCleanup(self.go.kill)
         for node in self.go.nodes:
             node.name, node.binary = "go" + node.name, binary
