@@ -250,9 +250,9 @@ TEST_CASE("dead letters: the headers of NATS give no orders, however often a mes
   CHECK(find_header(letter, "Troupe-Own-Nats-Rollup") == "all");
   CHECK_FALSE(find_header(letter, "Nats-Rollup"));
   CHECK(find_header(letter, dead_stream_header) == "S");
-  const std::string back = redriven_headers(letter, "S", "id");
+  const std::string back = redriven_headers(letter);
   CHECK_FALSE(find_header(back, dead_stream_header));
-  CHECK(redriven_headers(dead_letter_headers(back, origin), "S", "id").size() == back.size());
+  CHECK(redriven_headers(dead_letter_headers(back, origin)) == back);
 }
 
 TEST_CASE("order by key: each pull gets the oldest messages of free keys, whatever happens") {
@@ -326,7 +326,7 @@ TEST_CASE("dead letters: a claimed origin gets its mark within max_payload") {
     CHECK(marked == block + "body");
     CHECK(std::ssize(marked) <= std::ssize(payload) + room);
     CHECK(find_header(block, dead_claimed_header).value_or("") == (room == 0 ? "s.a" : "true"));
-    CHECK(redriven_headers(block, "S", "id") == redriven_headers(letter, "S", "id"));
+    CHECK(redriven_headers(block) == redriven_headers(letter));
     if (room > 0) CHECK(mark_claimed_origin(marked, bytes, 0) == marked);
   }
 }
