@@ -149,7 +149,7 @@ class Moves(ReplicaCase):
         self.assertIn("22 streams saved", rest)
         fresh = self.start()
         command(fresh, "restore", self.to, "--replicas", "1")
-        self.assertEqual(jobs_in(Caller(self, fresh), "JOBS", "TOMB"), set(range(5)))
+        self.assertEqual(jobs_in(Caller(self, fresh), "JOBS", "TOMB"), set(range(5)), rest)
 
     def test_copies_follow_their_origin_and_miss_no_later_job(self) -> None:
         a = self.single()

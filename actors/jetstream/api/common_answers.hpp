@@ -15,7 +15,9 @@
 
 namespace troupe::jetstream {
 
-inline bool is_system_call(api_call call) { return call >= api_call::meta_leader_stepdown; }
+inline bool is_system_call(api_call call) {
+  return call >= api_call::meta_leader_stepdown && call <= api_call::account_stream_cancel_move;
+}
 
 /// The response if the call is none of an ordinary account, or this one may not make it.
 std::optional<std::string> refuse_caller(api_call call, std::string_view headers,
