@@ -413,7 +413,8 @@ void consumer_core::on_purged(std::string_view filter) {
   const storage::store_state left = host_.store.totals();
   on_remove_before(left.first, false, 0);
   const auto is_purged = [filter](const std::string& own) { return is_subset_match(own, filter); };
-  const bool has_nothing_left = undelivered() == 0 && ledger_.first_unacked() > left.last
+  const bool has_nothing_left = undelivered() == 0 && host_.exclusions.count(name_) == 0
+                                && ledger_.first_unacked() > left.last
                                 && std::ranges::all_of(cursor_.filters(), is_purged);
   if (has_nothing_left && cursor_.position() <= left.last) cursor_.seek(left.last + 1, false);
   ledger_.pass(has_nothing_left ? left.last : left.first - 1);

@@ -183,6 +183,7 @@ void consumer_core::pass_excluded(stream_seq seq) {
   // The exclusion is gone, so the next owner has to begin behind the job.
   if (ledger_.first_unacked() > seq) ledger_.pass(seq);
   ledger_.skip(seq);
+  host_.release(seq); // its own consumer may be gone, and a sweep ends at this one's cursor
 }
 
 void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::uint32_t deliveries,
