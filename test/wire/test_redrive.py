@@ -82,6 +82,44 @@ class OneServer(ConsumerCase):
         command(self.node, "redrive", "DEAD", "--origin", "S", "--force")
         self.assertEqual(self.reader().pull().next().subject, "s.x.a")
 
+    def test_a_job_pushes_no_unfinished_one_out(self) -> None:
+        for retention in ("workqueue", "limits"):
+            for limit in ({"max_msgs": 2}, {"max_bytes": 2500}, {"max_msgs_per_subject": 2}):
+                with self.subTest(retention=retention, limit=limit):
+                    for name in ("S", "DEAD"):
+                        self.a.api(f"STREAM.DELETE.{name}")
+                    self.begin("C", retention=retention, **limit)
+                    for n in (1, 2, 3):
+                        self.a.publish("s.a", str(n).ljust(1000))
+                        self.ack(self.reader().pull().next(), body="+TERM")
+                        self.await_messages(n, "DEAD")
+                    for code, expected in ((1, [1, 2]), (0, [3])):
+                        command(self.node, "redrive", "DEAD", code=code)
+                        jobs = self.reader().drain()
+                        self.assertEqual([int(job.body) for job in jobs], expected)
+                        self.ack(*jobs)
+
+    def redrive_beside_c(self, **config: object) -> None:
+        """Job 2 is for A, and C has yet to pass over it."""
+        self.begin(*"AC", **config)
+        self.fill("a")
+        self.ack(*self.reader().drain())
+        self.terminate("A")
+        command(self.node, "redrive", "DEAD")
+
+    def test_a_purge_that_keeps_a_job_hides_no_later_message(self) -> None:
+        self.redrive_beside_c()
+        self.a.api("STREAM.PURGE.S", {"keep": 1})
+        self.fill("b")
+        self.assertEqual((self.info()["num_pending"], seqs(self.reader().drain())), (1, [3]))
+
+    def test_an_interest_stream_drops_the_job_of_a_deleted_consumer(self) -> None:
+        self.redrive_beside_c(retention="interest")
+        self.a.api("CONSUMER.DELETE.S.A")
+        self.fill("b")
+        self.ack(*self.reader().drain())
+        self.await_messages(0)
+
     def test_a_client_cannot_make_the_call(self) -> None:
         self.stream("a")
         read_letters = b"\xff" * 9 + b"\x02\x00\x01\x01\x01>"

@@ -29,6 +29,24 @@ std::vector<const consumer_core*> bystanders_of(std::vector<const consumer_core*
   return takers;
 }
 
+/// The newest message that `max_msgs` or `max_bytes` would remove for such growth, or 0.
+stream_seq last_pushed_out(const stream_config& config, const storage::stream_store& store,
+                           bool adds_message, std::uint64_t size) {
+  const storage::store_state all = store.totals();
+  stream_seq last{};
+  if (adds_message && config.max_msgs > 0 && std::cmp_greater_equal(all.messages, config.max_msgs))
+    last = all.first;
+  if (config.max_bytes <= 0) return last;
+  const auto most = static_cast<std::uint64_t>(config.max_bytes);
+  std::uint64_t room = most - std::min(most, all.bytes);
+  for (stream_seq at = all.first; room < size && at <= all.last;
+       at = store.index().next_live(at + 1)) {
+    room += store.size_of(at);
+    last = at;
+  }
+  return last;
+}
+
 struct redrive_call {
   using outcome = answer<redrive_response>;
 
@@ -104,6 +122,38 @@ struct redrive_call {
     return {redrive_response{.epoch = consumers.receipts().epoch()}};
   }
 
+  /// A redrive outruns the workers. A limit that discards old messages would then remove jobs whose
+  /// letters are deleted already. Returns the refusal.
+  std::string check_room(const incoming_message& m, const std::vector<job_death>& deaths,
+                         const std::vector<const consumer_core*>& takers) const {
+    const stream_config& config = core.config();
+    const storage::stream_store& store = core.store();
+    std::uint64_t size = store.size_of(m.subject.size(), m.headers.size(), m.body.size());
+    if (config.max_bytes > 0 && std::cmp_greater(size, config.max_bytes))
+      return "it is larger than the stream's max_bytes";
+    const auto would_drop = [](const std::string& who) {
+      return "the stream is full, and would drop a job that " + who
+             + " yet to finish: repeat the command later, or raise the stream's limits";
+    };
+    const auto there = config.max_msgs_per_subject > 0 ? store.subject(m.subject) : std::nullopt;
+    const bool replaces =
+        there && std::cmp_greater_equal(there->messages, config.max_msgs_per_subject);
+    if (replaces) size -= std::min(size, store.size_of(there->first));
+    const stream_seq last = last_pushed_out(config, store, !replaces, size);
+    if (!replaces && last == stream_seq{}) return {};
+    if (config.retention != retention_policy::limits) return would_drop("its consumers have");
+    for (const consumer_core* one : takers)
+      if (replaces && works_off_jobs(one->config()) && one->needs(there->first, m.subject))
+        return would_drop("consumer " + go_quote(one->name()) + " has");
+    for (const job_death& death : deaths) {
+      consumer_core* const own = consumers.find(death.consumer);
+      const stream_seq oldest = own != nullptr ? own->oldest_message() : stream_seq{};
+      if (oldest != stream_seq{} && oldest <= last)
+        return would_drop("consumer " + go_quote(death.consumer) + " has");
+    }
+    return {};
+  }
+
   /// Returns the refusal.
   std::string store_job(const redriven_job& job, bool is_forced) {
     std::vector<job_death> deaths = job.deaths;
@@ -123,8 +173,8 @@ struct redrive_call {
     if (const objection found = core.check(m, nullptr, now))
       return found->why ? found->why->description : "the stream cannot check it";
     if (!m.is_wanted) return "no consumer takes its subject, so the stream would drop it";
+    if (std::string why = check_room(m, deaths, takers); !why.empty()) return why;
     const stream_seq seq = core.append(m, now, republished).seq;
-    if (!core.store().contains(seq)) return "it is larger than the stream's max_bytes";
     consumers.moves().last_redriven = seq;
     consumers.receipts().add(seq, deaths);
     for (const consumer_core* one : bystanders)
