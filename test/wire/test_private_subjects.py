@@ -71,6 +71,15 @@ class Guards(LeafCase):
         self.assertIn(b"NATS/1.0 503", b.read_op())
         self.nothing_left(a)
 
+    def test_a_snapshot_of_a_client_reaches_no_command(self) -> None:
+        api, a = Asker(self, self.target, user="a", **{"pass": "pw"}), self.user(self.target, "a")
+        api.create("S")
+        a.send("SUB $JS.EVENT.ADVISORY.STREAM.SNAPSHOT_COMPLETE.S 1\r\n").fence()
+        self.peer.wire.send("RS+ A $NRG.T.O.chunks\r\n")
+        api.api("STREAM.SNAPSHOT.S", {"deliver_subject": "$NRG.T.O.chunks"})
+        a.read_op()
+        self.nothing_left(a)
+
     def test_wildcards_groups_imports_and_streams_get_nothing(self) -> None:
         api = Asker(self, self.target, user="a", **{"pass": "pw"})
         api.create("ALL", subjects=[">"], no_ack=True)
