@@ -1,6 +1,7 @@
 #include "actors/jetstream/operator/command_session.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <utility>
 
@@ -37,11 +38,15 @@ public:
       to_command_({bus_frame::kind::message, f.reply, {}, std::string(no_responders_status)});
   }
 
+  /// Any thread.
+  bool has_snapshot_ended() const { return has_snapshot_ended_; }
+
 private:
   /// Below that level a node that gets a request cannot learn that it is an operator's.
   bool is_private() const { return front_->identity().level.get() >= private_transfers.since; }
 
-  void pass_on(const routing::internal_message& m, std::size_t prefix_bytes) const {
+  void pass_on(const routing::internal_message& m, std::size_t prefix_bytes) {
+    if (m.reply.empty() && m.subject.substr(prefix_bytes) == snapshot_) has_snapshot_ended_ = true;
     to_command_({bus_frame::kind::message, m.subject.substr(prefix_bytes), m.reply,
                  std::string(m.headers()), std::string(m.body())});
   }
@@ -76,6 +81,8 @@ private:
   }
 
   void listen(const std::string& subject) {
+    snapshot_ = subject;
+    has_snapshot_ended_ = false;
     for (const std::uint64_t number : std::exchange(chunks_, subscribe_to_transfers(subject)))
       client_->unsubscribe(number);
     if (!is_private() && !is_private_subject(subject))
@@ -114,7 +121,9 @@ private:
   const std::string answers_ = std::string(answer_prefix) + nuid().next() + '.';
   routing::internal_client* client_ = nullptr;
   routing::account_ptr account_;
-  std::string inbox_; // the filter of the command's reply subjects
+  std::string inbox_;    // the filter of the command's reply subjects
+  std::string snapshot_; // the subject of its chunks
+  std::atomic<bool> has_snapshot_ended_{false};
   std::vector<std::uint64_t> chunks_;
   std::deque<std::string> public_replies_;
 };
@@ -148,14 +157,15 @@ void command_session::take(bus_frame frame) {
   } else if (!account_ || (frame.what != message && frame.what != listen)) {
     return;
   }
-  if (frame.subject.starts_with(transfer_prefix)) await_transfer(frame.subject);
+  if (frame.subject.starts_with(transfer_prefix)) await_transfer(frame);
   routing::run_on(client_, [to = relay_, in = account_, f = std::move(frame)](
                                routing::internal_client& client) { to->take(client, in, f); });
 }
 
 /// A gateway brings interest and messages on two connections, so the message that names a
 /// transfer's subject may come before its subscription does.
-void command_session::await_transfer(const std::string& subject) {
+void command_session::await_transfer(const bus_frame& frame) {
+  const std::string& subject = frame.subject;
   const std::string_view name = transfer_name_in(subject);
   if (std::exchange(awaited_, name) == name) return;
   const auto found = std::make_shared<bus_inbox>();
@@ -165,6 +175,7 @@ void command_session::await_transfer(const std::string& subject) {
   };
   for (const nanos until = steady_now() + transfer_interest_timeout;
        !found->is_ready() && steady_now() < until;) {
+    if (frame.reply.empty() && relay_->has_snapshot_ended()) return; // nobody awaits this ack
     server_.front->gate_at(0).post(look);
     found->wait(steady_now() + std::chrono::milliseconds(20));
   }

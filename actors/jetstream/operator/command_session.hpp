@@ -44,7 +44,7 @@ public:
 private:
   class relay;
 
-  void await_transfer(const std::string& subject);
+  void await_transfer(const bus_frame& frame);
 
   const parts server_;
   const account_lister accounts_;
