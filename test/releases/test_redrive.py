@@ -32,7 +32,7 @@ class Redrive(ReplicaCase):
             wait_until(lambda: a.insist("$JS.API.STREAM.INFO.DEAD")["state"]["messages"] == 2, "the letters")
 
         die_at_a_and_b()
-        self.assertIn("troupe cluster upgrade", texts(command(new.server, "redrive", "DEAD"), "warning")["$G DEAD"])
+        self.assertIn("all consumers and subscribers get", str(command(new.server, "redrive", "DEAD")))
         die_at_a_and_b()
         for node in old:
             node.stop()
