@@ -74,7 +74,7 @@ class Kills(MigrationCase):
                     body = b"%d" % next(numbers)
                     if seq := json.loads(a.ask("s.a", body)[1] or "{}").get("seq"):
                         self.stored.append((seq, body))
-                    done.wait(0.02)  # bounds the load
+                    done.wait(0.02 if len(self.stored) < len(self.delivered) + 20 else 0.5)  # the worker has to keep up
 
     def work(self, done: threading.Event) -> None:
         for node in self.connections(done):
@@ -136,7 +136,7 @@ class Kills(MigrationCase):
 
             def await_progress() -> None:
                 goal = max(self.stored, default=(0, b""))[0] + 10
-                wait_until(lambda: max(self.acked.copy(), default=0) > goal or publisher.done() or worker.done(), "new jobs", 60)
+                wait_until(lambda: max(self.acked.copy(), default=0) > goal or publisher.done() or worker.done(), f"job {goal}, after {len(self.acked)} acks", 60)
 
             try:
                 await_progress()
