@@ -240,6 +240,49 @@ class AtRest(MigrationCase):
             for stream, words in expected.items():
                 self.assertRegex(failures[stream], words)
 
+    def test_a_dry_run_finds_a_million_messages_above_the_ack_floor(self) -> None:
+        nodes = self.begin()
+        self.make("S", num_replicas=1)
+        self.a.store("s.job")
+        direct = self.at_go()
+        while direct.store("s.a") <= 1_000_000:
+            direct.c.send(pub("s.a", "") * 5000)
+        direct.c.close()
+        wait_until(lambda: not self.go.nodes[0].server.json("/varz")["connections"], "the client's end")
+        self.a.store("s.job")
+        self.a.consumer(filter_subject="s.job")
+        jobs = self.reader(nodes[0]).pull(batch=2).take(2)
+        self.a.consumer()  # without the filter, all between its two deliveries may lack an ack
+        self.assertIn('failed A > S: consumer "C": more than a million', self.migrate("--dry-run", "--force", code=1))
+        for job in jobs:
+            self.a.ask(job.reply, "+ACK")
+        self.assertIn("would move A > S", self.migrate("--dry-run"))
+
+    def test_a_dry_run_finds_publishers_that_outrun_the_copy(self) -> None:
+        self.begin()
+        self.make("S", num_replicas=1, storage="memory", max_msgs=10_000)
+        done = threading.Event()
+
+        def publish() -> None:
+            while not done.is_set():
+                self.a.c.send(pub("s.a", "") * 5000)
+                self.a.store("s.a")
+
+        def refusal() -> str:
+            """A dry run may fall between two bursts."""
+            process = self.start_migrate("--dry-run")
+            text = process.communicate(timeout=300)[0]
+            return text if process.returncode == 1 else ""
+
+        with ThreadPoolExecutor() as pool:
+            publisher = pool.submit(publish)
+            try:
+                self.assertRegex(wait_until(refusal, "the refusal", 60), "failed A > S: it changes faster.*--force")
+            finally:
+                done.set()
+            publisher.result()
+        self.assertIn("would move A > S", self.migrate("--dry-run"))
+
     def test_the_command_tells_that_its_server_has_ended(self) -> None:
         nodes = self.begin()
         self.make("S")
