@@ -136,6 +136,7 @@ result<void> stream_restore::take_message(const archive_entry& m) {
   if (auto ok = admit_message(m); !ok) return ok;
   if (m.sequence > next_) store_->skip(m.sequence - next_, m.time);
   next_ = store_->append(m.subject, m.headers, m.body, m.time) + 1;
+  if (rules_.copied) rules_.copied(m);
   return {};
 }
 
@@ -204,7 +205,7 @@ result<void> stream_restore::stage_file(std::string_view name, std::string_view 
 
 result<void> stream_restore::finish_messages() {
   if (reader_.is_tar()) {
-    const auto end = copy_go_messages(files_, staging(), original_name_, *store_);
+    const auto end = copy_go_messages(files_, staging(), original_name_, *store_, rules_.copied);
     if (!end) return end.error();
     if (!end->notes.empty()) return bad_backup("the archive has a damaged index or message");
     const store_state state = store_->state();

@@ -27,6 +27,8 @@ struct restore_rules {
   std::function<result<void>(uint64_t)> reserve;
   /// Asked for each consumer; may complete its configuration.
   std::function<result<void>(stored_consumer&)> admit;
+  /// Told of each message that the stream is to have, as the archive has it. May be empty.
+  std::function<void(const message_view&)> copied{};
 };
 
 /// Adds them to the log of a stream that is not served, durably. Cuts their states back to `last`.

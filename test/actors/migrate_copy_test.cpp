@@ -113,6 +113,32 @@ TEST_CASE("migration: a copy ends equal to a stream that has changed under it") 
   }
 }
 
+TEST_CASE("migration: a copy is compared with its snapshot by content") {
+  changing_origin origin(1, 0);
+  storage::memory_file_system files;
+  auto store = open_copy(files);
+  CHECK(stream_copy(*store, origin, {}).compare({}));
+  store->append("s.a", "", "one", 1);
+  store->skip(2, 5);
+  store->append("s.b", "head", "two", 5);
+  REQUIRE(store->commit_here());
+  store.reset();
+  store = open_copy(files);
+  const auto compare_with = [&](const storage::message_view& second) {
+    storage::message_digest sent;
+    sent.add({stream_seq{1}, 1, "s.a", "", "one"});
+    sent.add(second);
+    return stream_copy(*store, origin, {}).compare(sent);
+  };
+  CHECK(compare_with({stream_seq{4}, 5, "s.b", "head", "two"}));
+  CHECK(!compare_with({stream_seq{3}, 5, "s.b", "head", "two"}));
+  CHECK(!compare_with({stream_seq{4}, 6, "s.b", "head", "two"}));
+  CHECK(!compare_with({stream_seq{4}, 5, "s.c", "head", "two"}));
+  CHECK(!compare_with({stream_seq{4}, 5, "s.b", "heat", "two"}));
+  CHECK(!compare_with({stream_seq{4}, 5, "s.b", "head", "too"}));
+  CHECK(!stream_copy(*store, origin, {}).compare({}));
+}
+
 TEST_CASE("migration: a copy is refused if the stream does not reach what it has accepted") {
   changing_origin origin(1, 0);
   origin.subjects = {{1, "s.a"}, {2, "s.b"}, {3, "s.c"}};

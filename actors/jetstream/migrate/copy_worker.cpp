@@ -52,12 +52,14 @@ private:
     // A snapshot passes the stream's account at nats-server, and gets pass the system account.
     const auto readers = transfer_readers(port_, census_, account_->name());
     if (!readers) return readers.error();
-    if (auto ok = readers->empty() ? take_snapshot() : result<void>{}; !ok) return ok;
+    storage::message_digest snapshot;
+    if (auto ok = readers->empty() ? take_snapshot(snapshot) : result<void>{}; !ok) return ok;
     auto store = storage::stream_store::open(*job_.place.files, job_.place.store);
     if (!store) return store.error();
     store_ = std::move(*store);
     copy_.emplace(*store_, static_cast<copied_origin&>(*this),
                   stream_copy::rules{job_.config.max_msgs_per_subject});
+    if (auto ok = copy_->compare(snapshot); !ok) return ok;
     report_.is_following = true;
     while (!deferred_) {
       const nanos began = steady_now();
@@ -79,7 +81,7 @@ private:
   bool is_passing(const error& why) const { return why.code == errc::io_failed && !is_over_; }
 
   /// A memory stream of a release before 2.15 has none; the gets then take all.
-  result<void> take_snapshot() {
+  result<void> take_snapshot(storage::message_digest& sent) {
     const std::string subject = std::string(migration_inbox_prefix) + nuid().next() + ".0";
     const node_bus::inbox_ptr chunks = port_.listen(account_, subject);
     if (auto ok = api_.begin_snapshot(job_.of.stream, subject); !ok)
@@ -87,6 +89,7 @@ private:
     storage::restore_rules rules = limits_.rules();
     rules.max_message_bytes = largest_copied_message;
     rules.reserve = [this](std::uint64_t bytes) { return limits_.reserve(report_.bytes = bytes); };
+    rules.copied = [&sent](const storage::message_view& m) { sent.add(m); };
     packed_restore restore(job_, std::move(rules));
     for (;;) {
       auto chunk = port_.receive(*chunks, snapshot_patience);

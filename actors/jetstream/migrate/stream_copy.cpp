@@ -19,6 +19,11 @@ constexpr int most_settling_rounds = 2000;
 /// A get costs at least as much as so many sequences in a list, which has to fit into a message.
 constexpr std::uint64_t listed_for_a_get = 50, longest_list = 2'000'000;
 
+error unequal_copy(const std::string& why) {
+  return {errc::malformed, "its copy differs from what nats-server has sent: " + why
+                               + ". Check Troupe's disks, and run the command again"};
+}
+
 } // namespace
 
 std::uint64_t stream_copy::behind() const { return theirs_.last - std::min(theirs_.last, last()); }
@@ -29,13 +34,20 @@ std::size_t gets_at_once(const foreign_state& of, std::size_t largest) {
                                  most_gets_at_once);
 }
 
-result<void> stream_copy::load(stream_seq sequence) const {
+result<void>
+stream_copy::read_back(stream_seq sequence, storage::wait_mode mode,
+                       const std::function<void(const storage::message_view&)>& visit) const {
   const auto where = store_.place_of(sequence);
   if (!where) return where.error();
   std::string buffer;
-  if (const auto read = where->read(buffer, storage::wait_mode::prefetch); !read)
-    return read.error();
+  const auto message = where->read(buffer, mode);
+  if (!message) return message.error();
+  visit(*message);
   return {};
+}
+
+result<void> stream_copy::load(stream_seq sequence) const {
+  return read_back(sequence, storage::wait_mode::prefetch, [](const storage::message_view&) {});
 }
 
 result<void> stream_copy::remove(std::uint64_t sequence) {
@@ -84,11 +96,46 @@ result<std::vector<std::uint64_t>> stream_copy::matching(std::span<const std::st
   return out;
 }
 
+// Comparisons.
+
+result<void> stream_copy::compare(const storage::message_digest& snapshot) {
+  storage::message_digest ours;
+  std::size_t step_bytes = 0;
+  const auto add = [&](const storage::message_view& m) {
+    ours.add(m);
+    step_bytes += m.headers.size() + m.body.size();
+  };
+  for (auto at = next_match(any_tail, 1); !at || *at != 0; at = next_match(any_tail, *at + 1)) {
+    const result<void> read =
+        at ? read_back(stream_seq{*at}, storage::wait_mode::may_wait, add) : at.error();
+    if (!read) return unequal_copy(read.error().context);
+    if (step_bytes < window_bytes && ours.messages % copy_search_steps != 0) continue;
+    step_bytes = 0;
+    if (auto ok = origin_.go_on(); !ok) return ok;
+  }
+  if (ours.hash.text() == snapshot.hash.text()) return {};
+  return unequal_copy(fmt::format("its {} messages are not the {} of the snapshot", ours.messages,
+                                  snapshot.messages));
+}
+
+result<void> stream_copy::compare_one(const foreign_message& m) const {
+  bool is_equal = false;
+  const auto read =
+      read_back(stream_seq{m.sequence}, storage::wait_mode::may_wait, [&](const auto& ours) {
+        is_equal = ours.time == m.time && ours.subject == m.subject && ours.headers == m.headers
+                   && ours.body == m.body;
+      });
+  if (is_equal) return {};
+  return unequal_copy(read ? fmt::format("message {} has changed", m.sequence)
+                           : read.error().context);
+}
+
 // Additions.
 
 result<void> stream_copy::append(const foreign_message& m) {
   if (m.sequence > last() + 1) store_.skip(m.sequence - last() - 1, m.time);
   store_.append(m.subject, m.headers, m.body, m.time);
+  if (auto ok = compare_one(m); !ok) return ok;
   largest_ = std::max(largest_, m.headers.size() + m.body.size());
   return store_.totals().unwritten >= copy_commit_bytes ? store_.commit_here() : result<void>{};
 }

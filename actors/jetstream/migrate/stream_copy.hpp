@@ -15,6 +15,7 @@
 #include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 #include "storage/stream_store.hpp"
+#include "storage/tools/stream_comparison.hpp"
 
 namespace troupe::jetstream {
 
@@ -45,6 +46,8 @@ public:
   stream_copy(storage::stream_store& store, copied_origin& origin, rules by)
       : store_(store), origin_(origin), rules_(by) {}
 
+  /// Before the first round: reads the whole store, which has to have these messages and no others.
+  result<void> compare(const storage::message_digest& snapshot);
   /// Copies up to the origin's present end. Returns how many sequences that were.
   result<std::uint64_t> follow();
   /// Makes the copy equal to the origin at a moment when that has reached `last`, and durable.
@@ -61,6 +64,7 @@ private:
   std::uint64_t last() const { return value(store_.totals().last); }
   std::uint64_t messages() const { return store_.totals().messages; }
   result<void> fetch_tail();
+  result<void> compare_one(const foreign_message& m) const;
   result<void> append(const foreign_message& m);
   result<void> remove(std::uint64_t sequence);
   /// Those that the origin no longer has.
@@ -68,6 +72,9 @@ private:
   result<void> apply_subject_limit(const std::vector<std::string>& subjects);
   result<void> remove_listed(const foreign_state& state);
   result<void> remove_surplus();
+  /// The views live during the call of `visit`.
+  result<void> read_back(stream_seq sequence, storage::wait_mode mode,
+                         const std::function<void(const storage::message_view&)>& visit) const;
   result<void> load(stream_seq sequence) const;
   /// 0: there is none.
   result<std::uint64_t> next_match(std::string_view filter, std::uint64_t from) const;
