@@ -58,6 +58,16 @@ struct stream_history {
     uint64_t sequence = 0;
     call_span span;
   };
+  /// The stream in a backup that has succeeded.
+  struct copy {
+    struct message {
+      std::string subject, body;
+      bool operator==(const message&) const = default;
+    };
+    call_span span;
+    uint64_t consumers = 0;
+    std::map<uint64_t, message> messages{};
+  };
 
   std::string name;
   uint64_t most_per_subject = 0; // 0: any number
@@ -73,6 +83,7 @@ struct stream_history {
   std::vector<sequence_read> sequence_reads{};
   std::vector<removal> removals{};
   std::vector<consumer_step> deliveries{}, acks{};
+  std::vector<copy> backups{};
   /// The subjects of the messages that are there at the end, when the consumer has nothing pending.
   std::map<uint64_t, std::string> remaining{};
 };

@@ -30,6 +30,8 @@ public:
       check_sequence_read(read);
     check_consumer();
     check_runs();
+    for (const stream_history::copy& backup : h_.backups)
+      check_backup(backup);
     return violation_;
   }
 
@@ -128,6 +130,30 @@ private:
       require((!h_.is_work_queue && may_be_acked(sequence, not_yet))
                   || may_be_half_removed(sequence),
               "the consumer has passed over a message", sequence);
+  }
+
+  void check_backup(const stream_history::copy& backup) {
+    const auto& saved = backup.messages;
+    require(backup.consumers == (h_.has_consumer ? 1U : 0U), "a backup has other consumers", 0);
+    for (const auto& [sequence, m] : saved) {
+      const auto write = h_.writes.find(m.body);
+      const auto seen = messages_.find(sequence);
+      require(write != h_.writes.end() && write->second.subject == m.subject
+                  && (seen == messages_.end() || seen->second->body == m.body),
+              "a backup has a message that its stream never had", sequence);
+      require(!is_removed(sequence, backup.span.began), "a backup has a removed message", sequence);
+    }
+    const uint64_t last =
+        std::max(last_known({}, backup.span.began), saved.empty() ? 0 : saved.rbegin()->first);
+    for (const auto& [sequence, seen] : messages_) {
+      if (sequence > last || saved.contains(sequence)) continue;
+      const auto newer =
+          std::count_if(saved.upper_bound(sequence), saved.end(),
+                        [of = seen](const auto& one) { return one.second.subject == of->subject; });
+      require((h_.most_per_subject != 0 && static_cast<uint64_t>(newer) >= h_.most_per_subject)
+                  || may_be_removed(sequence, backup.span.ended),
+              "a backup lacks a message", sequence);
+    }
   }
 
   /// The highest sequence that any client knew before that moment.

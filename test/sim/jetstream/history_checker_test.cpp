@@ -41,6 +41,26 @@ TEST_CASE("history checker: a message stays until an order removes it", "[jetstr
   CHECK(verdict_on(h) == "");
 }
 
+TEST_CASE("history checker: a backup has what was confirmed before it", "[jetstream]") {
+  stream_history h = two_messages();
+  h.backups = {{{22, 40}, 0, {{1, {"a", "one"}}}}};
+  CHECK(verdict_on(h) == "");
+  h.backups[0].span.began = 30;
+  CHECK(verdict_on(h) == "a backup lacks a message");
+  h.backups[0].messages = {{2, {"a", "two"}}};
+  CHECK(verdict_on(h) == "a backup lacks a message");
+  h.most_per_subject = 1;
+  CHECK(verdict_on(h) == "");
+  h.backups = {{{18, 40}}}; // the key is overwritten meanwhile
+  CHECK(verdict_on(h) == "a backup lacks a message");
+  h.backups[0].messages = {{1, {"a", "two"}}};
+  CHECK(verdict_on(h) == "a backup has a message that its stream never had");
+  h.backups[0].messages = {{1, {"a", "one"}}};
+  h.removals = {{1, 1, {16, 17}}};
+  h.remaining.erase(1);
+  CHECK(verdict_on(h) == "a backup has a removed message");
+}
+
 TEST_CASE("history checker: a sequence has one message, and a message one", "[jetstream]") {
   stream_history h = two_messages();
   h.sightings.push_back({1, "a", "two", 30});

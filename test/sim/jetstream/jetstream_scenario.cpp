@@ -42,6 +42,8 @@ constexpr std::array<std::pair<std::string_view, rare_path>, 9> logged_paths{{
 constexpr std::array<std::string_view, 5> expected_errors{"Route", "route", "ateway", "eafnode",
                                                           " - lid:"};
 
+} // namespace
+
 void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes) {
   world.on_log = [&world, &faults, removes, elected = std::set<std::string>()](
                      size_t node, config::log_level level, std::string_view text) mutable {
@@ -68,6 +70,8 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
       world.fail(host_of_node(node) + " has logged: " + std::string(text));
   };
 }
+
+namespace {
 
 void count_paths(cluster_simulation& world, const workload& clients) {
   for (const stream_history& stream : clients.streams)
@@ -209,7 +213,8 @@ void play_loss_of_all_memory(cluster_simulation& world, workload& clients) {
 
 } // namespace
 
-void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape) {
+void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape,
+                           const std::string& more_accounts) {
   std::vector<size_t> all(shape.nodes);
   std::iota(all.begin(), all.end(), size_t{0});
   jetstream::storage_setup sizes;
@@ -227,7 +232,7 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
     std::erase(others, node);
     if (shape.regions > 1) config += region_blocks(node, shape);
     else if (!others.empty()) config += cluster_block(node, others, "name: west, pool_size: 1");
-    world.add(config, "SYS {}, B { jetstream: enabled }");
+    world.add(config, "SYS {}, B { jetstream: enabled }" + more_accounts);
     world.hosts[node].sizes = sizes;
   }
 }

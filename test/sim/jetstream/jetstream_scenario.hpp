@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "test/sim/cluster_simulation.hpp"
 #include "test/sim/jetstream/jetstream_shape.hpp"
@@ -10,8 +11,13 @@
 
 namespace troupe::test {
 
+class fault_injector;
+
 /// With small files, whose sizes the seed draws. None runs yet.
-void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape);
+void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& shape,
+                           const std::string& more_accounts = {});
+/// Counts rare paths, and fails on an error that no fault explains. `removes`: servers are removed.
+void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes);
 
 run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
                                    const jetstream_shape& shape);
