@@ -3,6 +3,7 @@
 import fcntl
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import time
@@ -149,6 +150,14 @@ class Sets(BackupCase):
 
     def test_a_directory_of_format_2_is_restored_and_continued(self) -> None:
         self.check_stored("backup-2", *self.key())
+
+    def test_the_stored_time_of_a_backup_is_read(self) -> None:
+        store = self.folder()
+        self.start(ACCOUNTS, store).kill()
+        shutil.copy(pathlib.Path(__file__).parent / "golden/stores/last_backup-1", f"{store}/troupe/last_backup")
+        server = self.launch(self.config + ACCOUNTS, store, monitor=True)
+        self.addCleanup(server.kill)
+        self.assertEqual(metric(server, TIME), 1798700000)
 
     def test_only_a_whole_and_good_run_counts_in_the_metrics(self) -> None:
         self.form(ACCOUNTS + "jetstream: enabled\n")
