@@ -8,9 +8,10 @@ from typing import Any
 
 from harness import wait_until
 from harness.backup_case import ACCOUNTS, B, BackupCase
-from harness.commands import texts
+from harness.commands import command, texts
 from harness.consumers import Reader, seqs
 from harness.jetstream import header
+from harness.letters import kill_jobs
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
 from harness.server import server_binary
@@ -57,7 +58,7 @@ class Changes(BackupCase):
         for body in ("saved", "another"):
             server, a = self.single()
             a.create("S", allow_msg_ttl=True)
-            a.publish("S", "", header(Nats_TTL="1h"))
+            a.publish("S", "", header(Nats_TTL="50s"))  # within the difference that clocks may have
             a.publish("S", body)
             if not servers:
                 self.backup(server)
@@ -65,6 +66,38 @@ class Changes(BackupCase):
             servers.append(server)
         self.assertIn("have removed 1 already", texts(self.restore(servers[0]), "present")["A S"])
         self.assertIn("its messages differ", texts(self.restore(servers[1], code=1), "failed")["A S"])
+
+    def test_a_ttl_that_has_not_ended_excuses_no_missing_message(self) -> None:
+        server, a = self.single()
+        for ttl in ("1h", "never"):
+            a.create(ttl, allow_msg_ttl=True)
+            a.publish(ttl, "", header(Nats_TTL=ttl))
+        self.backup(server)
+        for ttl in ("1h", "never"):
+            a.api(f"STREAM.MSG.DELETE.{ttl}", {"seq": 1})
+            self.assertIn("it lacks message 1", texts(self.restore(server, code=1), "failed")[f"A {ttl}"])
+
+    def test_a_full_bucket_that_loses_keys_to_a_longer_name_fails(self) -> None:
+        server, a = self.single()
+        a.create("KV_a", subjects=["$KV.a.>"], max_msgs_per_subject=1, max_bytes=400)
+        for key in range(10):
+            a.store(f"$KV.a.{key}")
+        self.backup(server)
+        self.assertIn("max_bytes", texts(self.restore(server, "--rename", "KV_a=KV_a_longer_name", code=1), "failed")["A KV_a"])
+
+    def test_dead_letters_go_back_to_their_renamed_queue(self) -> None:
+        server, a = self.single()
+        a.create("S", subjects=["s.>"], retention="workqueue")
+        a.create("DEAD", subjects=["dead.>"])
+        a.consumer(metadata={"troupe.dead_letter": "dead.s"})
+        kill_jobs(a, 2, step=2)
+        wait_until(lambda: not a.bodies(), "the empty queue")
+        self.backup(server)
+        fresh, there = self.single()
+        self.restore(fresh, "--rename", "S=JOBS", "--rename", "DEAD=FAILED")
+        command(fresh, "redrive", "FAILED", "--account", "A")
+        self.assertEqual((there.bodies("JOBS"), there.bodies("FAILED")), ({3: b"0", 4: b"1"}, {}))
+        self.assertEqual(seqs(Reader(self, fresh).drain("JOBS.C")), [3, 4])
 
     def test_a_renamed_stream_beside_its_original(self) -> None:
         server, a = self.single()

@@ -6,7 +6,10 @@
 #include "actors/observe/units.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/config_difference.hpp"
+#include "protocol/jetstream/publish_headers.hpp"
+#include "protocol/subject/subject.hpp"
 #include "storage/backup/archive_documents.hpp"
 #include "storage/backup/part_chain.hpp"
 
@@ -45,6 +48,43 @@ bool may_have_ended(const consumer_config& consumer, const compared_stream& of) 
   return !consumer.is_durable()
          || (!of.existed && consumer.inactive_threshold.count() > 0
              && consumer.inactive_threshold <= of.age);
+}
+
+bool may_have_expired_since_backup(const compared_stream& stream, const storage::message_view& m) {
+  constexpr std::chrono::minutes clock_difference{1};
+  const auto age =
+      std::chrono::nanoseconds(stream.now - std::max<std::int64_t>(m.time, 0)) + clock_difference;
+  if (stream.config.max_age.count() > 0 && age >= stream.config.max_age) return true;
+  const message_ttl ttl = parse_message_ttl(find_header(m.headers, "Nats-TTL").value_or(""));
+  return stream.config.allow_msg_ttl && ttl.what == message_ttl::kind::seconds
+         && age / std::chrono::seconds(1) >= ttl.seconds;
+}
+
+/// The saved messages were within the limits, so only newer ones push them out.
+bool may_be_displaced_since_backup(const compared_stream& stream, const storage::message_view& m) {
+  const stream_config& config = stream.config;
+  if (!stream.has_grown) return false;
+  if (config.allow_rollup_hdrs || config.max_msgs_per_subject > 0) return true;
+  return (config.max_msgs > 0 || config.max_bytes > 0) && value(m.sequence) < stream.found_first;
+}
+
+bool may_be_consumed_since_backup(retention_policy retention, const archived_consumers& found,
+                                  const storage::message_view& m) {
+  if (retention == retention_policy::limits) return false;
+  const auto matches = [&](const std::string& filter) { return matches_filter(m.subject, filter); };
+  bool is_wanted = false;
+  for (const auto& [name, one] : found) {
+    // With order per key, an archive has the position of the oldest message that waits.
+    const bool has_reached = one.state.delivered.stream >= m.sequence
+                             || (one.state.delivered.consumer > storage::consumer_seq{}
+                                 && options_of(one.config).order_by);
+    if (is_wanted && !has_reached) continue;
+    const std::vector<std::string> filters = one.config.filters();
+    if (!filters.empty() && std::ranges::none_of(filters, matches)) continue;
+    if (has_reached) return true;
+    is_wanted = true;
+  }
+  return retention == retention_policy::interest && !is_wanted;
 }
 
 } // namespace
@@ -96,17 +136,18 @@ result<std::string> compare_consumers(const archived_consumers& saved,
   return remarks;
 }
 
-bool may_have_removed(const compared_stream& stream, const storage::message_view& message) {
-  constexpr std::chrono::nanoseconds clock_difference = std::chrono::minutes(1);
-  const stream_config& config = stream.config;
-  if (config.max_age.count() > 0
-      && message.time <= stream.now + clock_difference.count() - config.max_age.count())
-    return true;
-  if (config.allow_msg_ttl && find_header(message.headers, "Nats-TTL")) return true;
+bool may_have_removed(const compared_stream& stream, const archived_consumers& found,
+                      const storage::message_view& message) {
+  if (may_have_expired_since_backup(stream, message)) return true;
   // An empty work queue of that name is not the saved one.
   if (stream.existed) return false;
-  return config.retention != retention_policy::limits || config.allow_rollup_hdrs
-         || config.max_msgs > 0 || config.max_bytes > 0 || config.max_msgs_per_subject > 0;
+  const stream_config& config = stream.config;
+  // The server ends sessions, retained messages and schedules by itself.
+  if (config.name.starts_with("$MQTT_")
+      || (config.allow_msg_schedules && find_header(message.headers, "Nats-Schedule")))
+    return true;
+  return may_be_displaced_since_backup(stream, message)
+         || may_be_consumed_since_backup(config.retention, found, message);
 }
 
 } // namespace troupe::jetstream

@@ -30,13 +30,17 @@ struct compared_stream {
   bool existed = false;           // this restore has not made it
   std::chrono::nanoseconds age{}; // since this restore began to make it
   std::int64_t now = 0;           // as the times of messages
+  std::uint64_t found_first = 0;  // the server's first sequence
+  bool has_grown = false;         // it has taken messages behind those of the backup
 };
 
 /// Returns remarks, each behind "; ". An error names the first difference and counts the others.
 result<std::string> compare_consumers(const archived_consumers& saved,
                                       const archived_consumers& found, const compared_stream& of);
 
-/// Whether the stream's own rules explain that it lacks this message of the backup.
-bool may_have_removed(const compared_stream& stream, const storage::message_view& message);
+/// Whether time, newer messages or the `found` consumers explain that the stream lacks this message
+/// of the backup.
+bool may_have_removed(const compared_stream& stream, const archived_consumers& found,
+                      const storage::message_view& message);
 
 } // namespace troupe::jetstream

@@ -1,5 +1,6 @@
 #include "actors/jetstream/operator/stream_upload.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -201,36 +202,50 @@ private:
 
   /// Returns remarks.
   result<std::string> compare(const found_stream& found, const stream_config& config) {
-    const compared_stream stream{order_.config, saved_.last_seq, order_.exists,
-                                 steady_now() - began_, observe::wall_nanoseconds()};
-    if (auto ok = compare_messages(found, stream); !ok) return ok.error();
+    const compared_stream stream{order_.config,
+                                 saved_.last_seq,
+                                 order_.exists,
+                                 steady_now() - began_,
+                                 observe::wall_nanoseconds(),
+                                 found.head.state.first_seq,
+                                 found.head.state.last_seq
+                                     > std::max(saved_.last_seq, saved_.skip_to)};
+    const auto consumers = read_archived_consumers(found.head.documents);
+    if (!consumers) return consumers.error();
+    if (auto ok = compare_messages(found, *consumers, stream); !ok) return ok.error();
     if (const std::string fields = differing_fields(order_.config, config); !fields.empty())
       return error{errc::unavailable, "its configuration differs in " + fields};
-    const auto consumers = read_archived_consumers(found.head.documents);
-    auto remarks =
-        consumers ? compare_consumers(consumers_, *consumers, stream) : consumers.error();
+    auto remarks = compare_consumers(consumers_, *consumers, stream);
     if (remarks && found.digest.messages < saved_.messages)
       *remarks += "; its limits or consumers have removed "
                   + std::to_string(saved_.messages - found.digest.messages) + " already";
     return remarks;
   }
 
+  error lack_of(stream_seq message) const {
+    std::string text = "it lacks message " + std::to_string(value(message));
+    if (!order_.exists && order_.config.max_bytes > 0
+        && order_.config.name.size() > saved_.name.size())
+      text += "; a bucket's name counts for its max_bytes in each message, so try a shorter one";
+    return {errc::unavailable, std::move(text)};
+  }
+
   /// If the stream has removed some, a second walk of the chain hashes the others.
-  result<void> compare_messages(const found_stream& found, const compared_stream& stream) {
+  result<void> compare_messages(const found_stream& found, const archived_consumers& consumers,
+                                const compared_stream& stream) {
     const error differ{errc::unavailable, "its messages differ from the backup's"};
     if (found.head.state.last_seq < saved_.last_seq) return differ;
     if (found.digest.hash.text() == digest_.hash.text()) return {};
     if (found.digest.messages >= saved_.messages) return differ;
     storage::message_digest kept;
     auto range = found.sequences.begin();
-    const auto on_message = [&](const storage::message_view& m) -> result<void> {
+    const auto on_message = [&](const storage::message_view& saved) -> result<void> {
+      const storage::message_view m = order_.mapping.message_of(saved);
       out_.show("comparing ", saved_, value(m.sequence));
       while (range != found.sequences.end() && end_of(*range) <= m.sequence)
         ++range;
-      if (range != found.sequences.end() && range->first <= m.sequence)
-        kept.add(order_.mapping.message_of(m));
-      else if (!may_have_removed(stream, m))
-        return error{errc::unavailable, "it lacks message " + std::to_string(value(m.sequence))};
+      if (range != found.sequences.end() && range->first <= m.sequence) kept.add(m);
+      else if (!may_have_removed(stream, consumers, m)) return lack_of(m.sequence);
       return {};
     };
     if (auto ok = storage::walk_chain(set_, saved_, {{}, on_message}); !ok) return ok;
