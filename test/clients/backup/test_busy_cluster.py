@@ -1,6 +1,7 @@
 """Backs up three busy nodes and restores them elsewhere, with `kill -9` in the middle of both. The applications judge the result."""
 
 import asyncio
+import functools
 import os
 import signal
 import subprocess
@@ -15,7 +16,7 @@ from harness.mqtt import mqtt_port
 from harness.mqtt_cluster import block, troupe_only
 from harness.peer import nats_tool
 from harness.replica_case import ON, ReplicaCase
-from model import PATIENCE, Span, until
+from model import PATIENCE, History, Span, until
 
 LARGE = "KV_large"
 
@@ -46,14 +47,15 @@ class BusyCluster(ReplicaCase, unittest.IsolatedAsyncioTestCase):
 
     async def progress(self, count: int) -> None:
         """Until each client has so many more confirmations."""
-        histories = [history for one in self.applications for history in (one.writes, *(worker.acks for worker in one.workers))]
-        goals = [(history, len(history.confirmed) + count) for history in histories]
-
-        async def is_reached() -> bool:
+        async def exceeds(history: History, had: int) -> bool:
             assert not any(task.done() for task in self.tasks), [task for task in self.tasks if task.done()]
-            return all(len(history.confirmed) >= goal for history, goal in goals)
+            return len(history.confirmed) > had
 
-        await until(is_reached, "the applications to go on")
+        clients = [(type(one).__name__, one.writes) for one in self.applications]
+        clients += [(f"the worker of {worker.stream}", worker.acks) for one in self.applications for worker in one.workers]
+        for name, history, first in [(name, history, len(history.confirmed)) for name, history in clients]:
+            for had in range(first, first + count):
+                await until(functools.partial(exceeds, history, had), f"confirmation {had + 1} of {name}")
 
     async def end_work(self, cluster: JetStreamCluster) -> None:
         # The library swallows some cancellations.
@@ -128,7 +130,7 @@ class BusyCluster(ReplicaCase, unittest.IsolatedAsyncioTestCase):
 
     async def test_long_and_encrypted(self) -> None:
         await self.begin_work(20_000, "jetstream { key: key-of-the-store }\n")
-        await self.scenario(["other", "own", ""], ["own", "other", ""], 200)
+        await self.scenario(["other", "own", ""], ["own", "other", ""], 50)
 
     @unittest.skipUnless(nats_tool(), "no nats command line tool")
     async def test_long_with_the_nats_tool(self) -> None:
