@@ -135,15 +135,16 @@ struct redrive_call {
       return "the stream is full, and would drop a job that " + who
              + " yet to finish: repeat the command later, or raise the stream's limits";
     };
-    const auto there = config.max_msgs_per_subject > 0 ? store.subject(m.subject) : std::nullopt;
+    storage::subject_state there;
+    if (config.max_msgs_per_subject > 0) there = store.subject(m.subject).value_or(there);
     const bool replaces =
-        there && std::cmp_greater_equal(there->messages, config.max_msgs_per_subject);
-    if (replaces) size -= std::min(size, store.size_of(there->first));
+        there.messages > 0 && std::cmp_greater_equal(there.messages, config.max_msgs_per_subject);
+    if (replaces) size -= std::min(size, store.size_of(there.first));
     const stream_seq last = last_pushed_out(config, store, !replaces, size);
     if (!replaces && last == stream_seq{}) return {};
     if (config.retention != retention_policy::limits) return would_drop("its consumers have");
     for (const consumer_core* one : takers)
-      if (replaces && works_off_jobs(one->config()) && one->needs(there->first, m.subject))
+      if (replaces && works_off_jobs(one->config()) && one->needs(there.first, m.subject))
         return would_drop("consumer " + go_quote(one->name()) + " has");
     for (const job_death& death : deaths) {
       consumer_core* const own = consumers.find(death.consumer);
