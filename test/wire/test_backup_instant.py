@@ -94,6 +94,19 @@ class Instant(ReplicaCase):
         a.c.read_op()
         self.assertRaisesRegex(AssertionError, "408 No Flow Response", chunks, a)
 
+    def test_one_window_needs_no_acks_while_its_subscription_lasts(self) -> None:
+        a = Caller(self, self.start())
+        a.create("S", subjects=["s.>"])
+        fill(a)
+        a.c.send("SUB chunks 2\r\n")
+        for meanwhile, status in (("", b"204"), ("UNSUB 2\r\nSUB chunks 2\r\n", b"408")):
+            a.api("STREAM.SNAPSHOT.S", {"deliver_subject": "chunks"})
+            head, body = a.parts(a.c.read_op())
+            a.c.send(meanwhile)
+            while body:
+                head, body = a.parts(a.c.read_op())
+            self.assertIn(status, head)
+
     def test_it_gives_way_to_new_messages(self) -> None:
         server = self.start("jetstream { max_mem: 21MB }")
         a = Caller(self, server)

@@ -3,7 +3,10 @@
 #include <caf/send.hpp>
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <exception>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -23,6 +26,39 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t archive_frame_bytes = std::size_t{64} << 10;
+/// Well below the five seconds of silence that a client may bear.
+constexpr std::chrono::seconds first_ack_patience{2};
+
+/// Watches the subscription to a client's chunks. A link that breaks takes it along.
+class receiver_watch {
+public:
+  receiver_watch(const transfer& of, const std::string& subject)
+      : gate_(of.front->gate_of(of.request->producer)), account_(of.request->account) {
+    gate_.post([its = state_, in = account_, subject](api_gate& gate) {
+      const auto note = [its](bool is_present) { (is_present ? its->came : its->lacked) = true; };
+      its->id = in->shard(gate.home().index()).core().register_notification(subject, {}, note);
+    });
+  }
+  ~receiver_watch() {
+    gate_.post([its = state_, in = account_](api_gate& gate) {
+      in->shard(gate.home().index()).core().clear_notification(its->id);
+    });
+  }
+  receiver_watch(const receiver_watch&) = delete;
+  receiver_watch& operator=(const receiver_watch&) = delete;
+
+  bool is_unbroken() const { return state_->came && !state_->lacked; }
+
+private:
+  struct state {
+    std::atomic<bool> came{false}, lacked{false};
+    std::uint64_t id = 0; // only for the reactor
+  };
+
+  api_gate& gate_;
+  const routing::account_ptr account_;
+  const std::shared_ptr<state> state_ = std::make_shared<state>();
+};
 
 class snapshot_sender {
 public:
@@ -48,6 +84,7 @@ public:
 
   result<void> send_all() {
     of_.await_interest(bus_, asked_.deliver_subject);
+    if (!of_.request->route.is_operator()) receiver_.emplace(of_, asked_.deliver_subject);
     for (bool is_read = read_batch(); value(next_) <= state().last_seq; is_read = read_batch()) {
       if (plain_.size() >= archive_frame_bytes)
         if (auto ok = flush(); !ok) return ok;
@@ -147,10 +184,17 @@ private:
   }
 
   /// A route that breaks loses chunks, and the `nats` tool trusts the status. A command of the
-  /// operator checks the archive itself.
+  /// operator checks the archive itself. A user who may not publish acks gets one window.
   result<void> await_last_acks() {
-    if (of_.request->route.is_operator()) return {};
-    for (auto open = std::min(chunks_, asked_.window_size / asked_.chunk_size); open > 0; --open)
+    if (!receiver_ || chunks_ == 0) return {};
+    auto open = std::min(chunks_, asked_.window_size / asked_.chunk_size);
+    if (open == chunks_) {
+      const auto first = bus_.receive(*acked_, first_ack_patience);
+      if (first) --open;
+      else if (first.error().code != errc::io_failed) return first.error();
+      else if (receiver_->is_unbroken()) return {};
+    }
+    for (; open > 0; --open)
       if (const auto ack = of_.receive(bus_, *acked_); !ack) return ack.error();
     return {};
   }
@@ -162,6 +206,7 @@ private:
   std::string acks_; // the prefix of the chunks' reply subjects
   node_bus bus_;
   const node_bus::inbox_ptr acked_;
+  std::optional<receiver_watch> receiver_; // none for an operator
   snapshot_head_ptr head_;
   bool is_held_ = false; // by the stream
   stream_seq next_{};
