@@ -1,5 +1,7 @@
 """The letters of the earlier release go back in a mixed cluster, and after the rise of the level."""
 
+import signal
+import subprocess
 import unittest
 
 from release_case import NEW, OLD
@@ -8,6 +10,7 @@ from release_case import NEW, OLD
 from harness import run_binary, wait_until
 from harness.commands import command, texts
 from harness.jetstream import header
+from harness.letters import kill_jobs
 from harness.replica_case import ON, ReplicaCase
 
 
@@ -42,6 +45,36 @@ class Redrive(ReplicaCase):
         self.assertEqual(texts(command(new.server, "redrive", "DEAD"), "warning"), {})
         job = {"Nats-Msg-Id": "1", "Nats-TTL": "1h", "Troupe-Redriven": "true"}
         self.assertEqual([[one.headers for one in self.reader(new).drain(f"S.{name}")] for name in "ABC"], [[job], [job], []])
+
+    def test_the_level_rises_during_a_redrive(self) -> None:
+        node, _, old = self.plan([ON] * 3)
+        old.binary = OLD
+        self.cluster.start()
+        for name in ("S", "DEAD"):
+            self.stream(name)
+        old.stop()
+        old.binary = NEW
+        self.cluster.start(old)
+        a, pid = self.at(node), str(node.server.pid)
+        a.consumer(metadata={"troupe.dead_letter": "dead.s"})
+        kill_jobs(a, 1000)
+
+        def count(stream: str) -> int:
+            return int(a.insist(f"$JS.API.STREAM.INFO.{stream}")["state"]["messages"])
+
+        self.assertIn("in none of the saved", str(command(node.server, "backup", self.folder())))
+        redrive = subprocess.Popen([NEW, "redrive", "DEAD", pid])
+        self.addCleanup(redrive.wait)
+        self.addCleanup(redrive.kill)
+        wait_until(lambda: count("DEAD") < 1000, "the first job")
+        redrive.send_signal(signal.SIGSTOP)
+        self.assertGreater(count("DEAD"), 2)
+        self.assertEqual(run_binary("cluster", "upgrade", pid).returncode, 0)
+        to = self.folder()
+        self.assertNotIn("in none of the saved", str(command(node.server, "backup", to)))
+        redrive.send_signal(signal.SIGCONT)
+        self.assertEqual((redrive.wait(120), count("S"), count("DEAD")), (0, 2000, 0))
+        self.assertIn("$G S", texts(command(node.server, "backup", to, "--stream", "DEAD"), "saved"))
 
 
 if __name__ == "__main__":

@@ -53,6 +53,12 @@ private:
     if (!names) return false;
     for (const std::string& name : *names)
       if (!server_.is_broken()) survey_stream({account, name}, found);
+    if (is_first_ && only_.has_account(account) && names->size() > 1
+        && uncounted_.contains(account))
+      target_.warn(
+          account,
+          "below protocol level 2, a job that is redriven or dies during this run may be in none "
+          "of the saved streams. Run no redrive meanwhile, or finish the upgrade first");
     return true;
   }
 
@@ -64,6 +70,7 @@ private:
       core_.on_saved_earlier(id, {saved->created, saved->last_seq});
     if (is_first_ && is_chosen) core_.choose(id);
     if (auto its = inspect(id)) {
+      if (its->moves.redrive_mark.empty()) uncounted_.insert(id.account);
       found.emplace(id, std::move(*its));
     } else if (is_first_ && is_chosen) {
       core_.drop(id);
@@ -127,7 +134,8 @@ private:
   backup_order_core core_;
   std::optional<std::string> entered_;
   std::set<account_stream> held_;
-  bool is_first_ = true; // survey
+  std::set<std::string> uncounted_; // accounts with a stream that does not count redrives
+  bool is_first_ = true;            // survey
 };
 
 } // namespace

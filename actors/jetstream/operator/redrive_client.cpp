@@ -72,19 +72,26 @@ result<bool> redrive_client::is_taken(const std::string& subject, span timeout) 
   return api_response(*body)["total"].number() > 0;
 }
 
+result<std::optional<redrive_response>>
+redrive_client::try_call(const std::string& stream, const redrive_request& request, span timeout) {
+  const auto body = send({"STREAM.REDRIVE." + stream, encode_redrive(request)}, timeout);
+  if (!body) return body.error();
+  if (auto response = decode_redrive_response(*body)) {
+    has_call_ = true;
+    return std::optional{std::move(*response)};
+  }
+  const api_response said(*body);
+  if (!has_call_ && said.is(api_errc::bad_request)) return std::optional<redrive_response>{};
+  return error{said.is_transient() ? errc::io_failed : errc::unavailable, said.why()};
+}
+
 result<redrive_response> redrive_client::ask(const std::string& stream,
                                              const redrive_request& request, span timeout) {
-  if (!publishes_) {
-    const auto body = send({"STREAM.REDRIVE." + stream, encode_redrive(request)}, timeout);
-    if (!body) return body.error();
-    if (auto response = decode_redrive_response(*body)) {
-      has_call_ = true;
-      return std::move(*response);
-    }
-    const api_response said(*body);
-    publishes_ = !has_call_ && said.is(api_errc::bad_request);
-    if (!publishes_)
-      return error{said.is_transient() ? errc::io_failed : errc::unavailable, said.why()};
+  if (!publishes_ || (has_call_ && std::holds_alternative<find_letters>(request))) {
+    auto said = try_call(stream, request, timeout);
+    if (!said) return said.error();
+    if (auto& response = *said) return std::move(*response);
+    publishes_ = true;
   }
   if (const auto* read = std::get_if<read_letters>(&request))
     return get_one(stream, *read, timeout);
@@ -126,6 +133,8 @@ result<redrive_response> redrive_client::publish_one(const std::string& stream,
     const auto verdict = read_publish_answer(got->headers, got->body);
     if (!verdict) continue;
     if (api_response(got->body).is_transient()) return error{errc::io_failed, verdict->refusal};
+    if (verdict->refusal.empty())
+      if (const auto told = try_call(stream, store_jobs{}, timeout); !told) return told.error();
     return redrive_response{.refusals = {verdict->refusal}};
   }
   return silence_of(timeout);

@@ -2,9 +2,13 @@
 //
 // Below protocol level 2 the server lacks the call for them. The client then gets, publishes and
 // deletes one letter at a time, and the origin's duplicate window stands in for its receipts.
+// If the level rises meanwhile, it goes on publishing, but reports each job and deletes by the
+// call: a backup then relies on what the call has counted.
 //
 // One thread, which waits.
 #pragma once
+
+#include <optional>
 
 #include "actors/jetstream/operator/api_client.hpp"
 #include "actors/jetstream/operator/redrive_port.hpp"
@@ -31,6 +35,9 @@ private:
   result<std::string> send(const api_query& query, span timeout);
   /// The body of a success.
   result<std::string> call(const api_query& query, span timeout);
+  /// Nothing: the server lacks the call.
+  result<std::optional<redrive_response>> try_call(const std::string& stream,
+                                                   const redrive_request& request, span timeout);
   result<redrive_response> get_one(const std::string& stream, const read_letters& asked,
                                    span timeout);
   result<redrive_response> publish_one(const std::string& stream, const redriven_job& job,

@@ -107,6 +107,8 @@ struct redrive_call {
   }
 
   outcome operator()(const store_jobs& asked) {
+    // Without jobs: the command has published one, of which a backup has to learn.
+    if (asked.jobs.empty()) consumers.moves().last_redriven = core.store().totals().last;
     redrive_response out{.epoch = consumers.receipts().epoch()};
     for (const redriven_job& job : asked.jobs) {
       if (!budget || out.epoch != asked.epoch) break;
