@@ -130,6 +130,19 @@ class AtRest(MigrationCase):
         self.migrate()
         self.assertEqual(view(self.a, "S"), before)
 
+    def test_a_noted_difference_fails_later_runs(self) -> None:
+        self.begin()
+        self.make("S")
+        self.migrate()
+        go = self.at_go()
+        config = go.api("STREAM.INFO.S")["config"]
+        config["metadata"]["moved_to_troupe.comparison.failed"] = "a consumer is missing"
+        self.assertNotIn("error", go.api("STREAM.UPDATE.S", config))
+        go.c.close()
+        wait_until(lambda: not self.go.nodes[0].server.json("/varz")["connections"], "the client's end")
+        self.assertRegex(self.migrate(code=1), "failed A > S: .*a consumer is missing")
+        self.assertRegex(self.migrate("--force"), "warning A > S: .*a consumer is missing")
+
     def test_the_api_without_nats_server(self) -> None:
         nodes = self.begin()
         self.make("S")

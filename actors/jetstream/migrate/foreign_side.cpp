@@ -215,6 +215,10 @@ result<void> foreign_side::resume() {
   return updated ? resumed : updated;
 }
 
+result<void> foreign_side::note_difference(const std::string& difference) {
+  return api_.update(with_pauses(with_difference(moved_config(config_), difference), pauses_));
+}
+
 result<void> foreign_side::unmark() {
   return std::exchange(is_marked_, false) ? api_.update(config_) : result<void>{};
 }

@@ -49,6 +49,8 @@ public:
   result<void> resume();
   /// Removes the last traces.
   result<void> unmark();
+  /// After the move, for later runs.
+  result<void> note_difference(const std::string& difference);
 
 private:
   bool knows_all_acks(const std::vector<foreign_consumer>& now) const;

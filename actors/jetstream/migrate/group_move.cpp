@@ -61,7 +61,7 @@ public:
   /// Compares both sides, and waits for the replicas.
   void conclude() {
     for (member& one : members_) {
-      const std::string difference = difference_of(one);
+      const std::string difference = compare(one);
       run_.journal.set_progress(label_of(one) + ": its replicas are being filled");
       while (!run_.journal.is_interrupted() && !run_.port.is_stopping() && is_growing(one))
         run_.port.pause(5 * look_every);
@@ -307,11 +307,17 @@ private:
            && std::ranges::all_of(run_.node.members(), &cluster_member::is_up);
   }
 
-  std::string difference_of(const member& one) {
+  /// Returns the difference. No later run could find it, since clients change the stream.
+  std::string compare(member& one) {
     const auto theirs = one.served ? api_.info(one.theirs.name()) : one.served.error();
-    if (theirs) return moved_difference(*theirs, one.consumers, one.report, *one.served);
-    return "it has moved, but was not compared: " + theirs.error().context
-           + ". Keep nats-server, and run the command again";
+    if (!theirs)
+      return "it has moved, but was not compared: " + theirs.error().context
+             + ". Keep nats-server, and run the command again";
+    std::string difference = moved_difference(*theirs, one.consumers, one.report, *one.served);
+    if (difference.empty()) return difference;
+    if (const auto noted = one.theirs.note_difference(difference); !noted)
+      difference += ". A later run will NOT report this, since " + noted.error().context;
+    return difference;
   }
 
   const run_parts& run_;

@@ -189,6 +189,11 @@ private:
   /// Its run may have broken off before the comparison. Clients may have changed all else since.
   void check_moved_before(const std::string& account, const foreign_stream& theirs) const {
     const std::string& name = theirs.config.name;
+    if (const std::string found = noted_difference(theirs.config); !found.empty()) {
+      accepts(account, name,
+              "an earlier run has found a difference: " + found + ". Keep nats-server");
+      return;
+    }
     if (theirs.config.storage == storage_type::memory) return; // a restart may have emptied it
     move_session session(run_, account);
     if (!session.account()) static_cast<void>(session.order(desk_step::prepare, survey_patience));

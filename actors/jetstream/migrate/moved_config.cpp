@@ -11,6 +11,7 @@ namespace {
 
 constexpr const char* moved_key = "moved_to_troupe";
 constexpr std::string_view pause_key_prefix = "moved_to_troupe.";
+constexpr const char* difference_key = "moved_to_troupe.comparison.failed"; // no consumer's name
 
 void copy_taken_fields(const stream_config& from, stream_config& to) {
   to.subjects = from.subjects;
@@ -66,6 +67,19 @@ stream_config moved_config(const stream_config& original) {
   out.republish.reset();
   out.allow_direct = out.mirror_direct = false;
   return out;
+}
+
+std::string noted_difference(const stream_config& marked) {
+  const auto note = marked.metadata.find(difference_key);
+  return note == marked.metadata.end() ? "" : note->second;
+}
+
+stream_config with_difference(stream_config marked, std::string_view difference) {
+  constexpr std::size_t most_bytes = 512;
+  if (difference.size() > most_bytes)
+    difference = difference.substr(0, std::min(most_bytes, difference.rfind(' ', most_bytes)));
+  marked.metadata[difference_key] = difference;
+  return marked;
 }
 
 own_pauses noted_pauses(const stream_config& marked) {

@@ -33,6 +33,10 @@ stream_config probed_config(const stream_config& original);
 /// It takes no publishes but probes, answers no direct gets, and republishes nothing.
 stream_config moved_config(const stream_config& original);
 
+/// What the comparison after its move has found. Empty: nothing.
+std::string noted_difference(const stream_config& marked);
+stream_config with_difference(stream_config marked, std::string_view difference);
+
 /// The `pause_until` that consumers have of their own, by their names.
 using own_pauses = std::map<std::string, api_time>;
 own_pauses noted_pauses(const stream_config& marked);
