@@ -9,7 +9,7 @@ import subprocess
 import time
 import unittest
 
-from harness import Server
+from harness import Server, wait_until
 from harness.backup_case import ACCOUNTS, BackupCase
 from harness.commands import command, texts
 from harness.consumers import Reader, seqs
@@ -150,6 +150,15 @@ class Sets(BackupCase):
 
     def test_a_directory_of_format_2_is_restored_and_continued(self) -> None:
         self.check_stored("backup-2", *self.key())
+
+    def test_stored_positions_of_sources_and_skipped_sequences_hold(self) -> None:
+        """O was saved with two jobs and has `skip_to` 3. The queue S had copied three, and finished the last two."""
+        self.unpack("backup-sources-1")
+        server, a = self.single()
+        self.restore(server)
+        self.assertEqual(a.publish("O", "new")["seq"], 4)
+        wait_until(lambda: b"new" in a.bodies().values(), "the next copy")
+        self.assertEqual(a.bodies(), {1: b"1", 4: b"new"})
 
     def test_the_stored_time_of_a_backup_is_read(self) -> None:
         store = self.folder()
