@@ -44,13 +44,13 @@ TEST_CASE("bytes: the calls of a migration are as recorded", "[bytes]") {
                         .is_near = on == "is_near",
                         .repeats = {repeated_messages{.consumer = "consumer", .count = 6}}});
   r.check("consumer_summary.2", summary,
-          test::recorded::codec_of_level_2<consumer_summary, encode_fields>{});
+          troupe::test::recorded::codec_of_level_2<consumer_summary, encode_fields>{});
   r.check("copy_report.2",
           copy_report{.failure = {},
                       .repeats = {{.consumer = "a", .count = 2, .oldest = 3}},
                       .failed = {failed_jobs{
                           .consumer = "b", .kept = 4, .awaited = 5, .shared = 6, .unnamed = 7}}},
-          test::recorded::codec_of_level_2<copy_report, encode_fields>{});
+          troupe::test::recorded::codec_of_level_2<copy_report, encode_fields>{});
 }
 
 TEST_CASE("bytes: the messages on the command sockets are as recorded", "[bytes]") {

@@ -5,7 +5,7 @@
 #include "actors/jetstream/migrate/comparison_core.hpp"
 #include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
-#include "actors/jetstream/migrate/room_core.hpp"
+#include "actors/jetstream/migrate/space_plan_core.hpp"
 #include "test/catch.hpp"
 
 namespace troupe::jetstream::migrate_jobs_test {
@@ -99,7 +99,7 @@ TEST_CASE("migration: with the retention limits no acknowledged message counts a
 
 TEST_CASE("migration: the streams of a run share the room") {
   json_reader reader;
-  room_core room;
+  space_plan_core room;
   for (const char* server : {R"({"max_storage":900,"storage":800})", R"({"disk_free":200})", "{}"})
     room.add_server(json_value::read(reader, server));
   room.add_account("A", json_value::read(reader, R"({"memory":10,"limits":{"max_memory":100}})"));

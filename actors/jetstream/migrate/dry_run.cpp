@@ -11,7 +11,7 @@
 #include "actors/jetstream/migrate/foreign_side.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
 #include "actors/jetstream/migrate/remote_index.hpp"
-#include "actors/jetstream/migrate/room_core.hpp"
+#include "actors/jetstream/migrate/space_plan_core.hpp"
 #include "actors/jetstream/migrate/stream_copy.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/cluster_clock.hpp"
@@ -72,7 +72,7 @@ private:
     if (!config.deny_delete || !has_proposals(config)) return {};
     const auto info = api_.account_info();
     if (!info) return info.error();
-    room_core room;
+    space_plan_core room;
     room.add_account(account_, *info);
     if (room.account_has_room(account_, config,
                               probe_subject(config).size() + probe_headers.size()

@@ -14,7 +14,7 @@
 #include "actors/jetstream/migrate/group_move.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
 #include "actors/jetstream/migrate/plan_core.hpp"
-#include "actors/jetstream/migrate/room_core.hpp"
+#include "actors/jetstream/migrate/space_plan_core.hpp"
 #include "actors/jetstream/migrate/transfer_readers.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/units.hpp"
@@ -250,7 +250,7 @@ private:
                        go_quote(origin))))
         return;
     if (surveyed_accounts_.insert(account).second) survey_account(account);
-    room_core room = room_;
+    space_plan_core room = room_;
     for (const std::size_t n : group.streams)
       if (const auto ok = room.take(account, streams_[n].config, states_[n].bytes);
           !ok && !accepts(account, streams_[n].config.name, ok.error().context))
@@ -368,7 +368,7 @@ private:
 
   const run_parts& run_;
   std::set<std::string> accounts_, surveyed_accounts_;
-  room_core room_;
+  space_plan_core room_;
   std::uint64_t bytes_left_ = 0;
   std::vector<planned_stream> streams_;
   std::vector<foreign_state> states_; // of `streams_`

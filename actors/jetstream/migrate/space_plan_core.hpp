@@ -16,7 +16,7 @@
 
 namespace troupe::jetstream {
 
-class room_core {
+class space_plan_core {
 public:
   /// `statusz`: the member `jetstream` of that page. A server without it counts as large enough.
   void add_server(json_value statusz);

@@ -1,4 +1,4 @@
-#include "actors/jetstream/migrate/room_core.hpp"
+#include "actors/jetstream/migrate/space_plan_core.hpp"
 
 #include <fmt/core.h>
 
@@ -31,7 +31,7 @@ error lack_of_room(const std::string& why) {
 
 } // namespace
 
-void room_core::add_server(json_value statusz) {
+void space_plan_core::add_server(json_value statusz) {
   const double disk = room_limit(statusz["max_storage"]);
   const double memory = room_limit(statusz["max_memory"]);
   servers_.push_back(
@@ -39,7 +39,7 @@ void room_core::add_server(json_value statusz) {
        space{memory - statusz["memory"].amount(), memory}});
 }
 
-void room_core::add_account(const std::string& name, json_value info) {
+void space_plan_core::add_account(const std::string& name, json_value info) {
   if (!info["tiers"].exists()) return add_share({name, 0}, info);
   for (std::int64_t replicas = 1; replicas <= highest_room_tier; ++replicas)
     if (const json_value tier = info["tiers"][fmt::format("R{}", replicas)]; tier.exists())
@@ -47,7 +47,7 @@ void room_core::add_account(const std::string& name, json_value info) {
 }
 
 /// The limit of a tier is for one replica, a plain limit for all.
-void room_core::add_share(share_key key, json_value usage) {
+void space_plan_core::add_share(share_key key, json_value usage) {
   const auto factor = static_cast<double>(std::max<std::int64_t>(key.second, 1));
   const auto left = [&](const std::string& kind) {
     const double limit = room_limit(usage["limits"]["max_" + kind]);
@@ -58,21 +58,21 @@ void room_core::add_share(share_key key, json_value usage) {
                              streams > 0 ? streams - usage["streams"].amount() : endless_room};
 }
 
-room_core::share_key room_core::key_of(const std::string& account,
-                                       const stream_config& stream) const {
+space_plan_core::share_key space_plan_core::key_of(const std::string& account,
+                                                   const stream_config& stream) const {
   return {account, shares_.contains({account, 0}) ? 0 : stream.num_replicas};
 }
 
-bool room_core::account_has_room(const std::string& account, const stream_config& stream,
-                                 std::uint64_t bytes) const {
+bool space_plan_core::account_has_room(const std::string& account, const stream_config& stream,
+                                       std::uint64_t bytes) const {
   const auto at = shares_.find(key_of(account, stream));
   return at == shares_.end()
          || static_cast<double>(bytes) * room_copies(stream)
                 <= at->second.room[room_kind(stream)].unused;
 }
 
-result<void> room_core::take(const std::string& account, const stream_config& stream,
-                             std::uint64_t bytes) {
+result<void> space_plan_core::take(const std::string& account, const stream_config& stream,
+                                   std::uint64_t bytes) {
   const std::size_t kind = room_kind(stream);
   const double copies = room_copies(stream);
   const space need{static_cast<double>(bytes),
