@@ -14,7 +14,25 @@ from harness.migration import MIGRATING, PLAIN, MigrationCase, as_user
 from harness.peer import recent_go_server
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
+from harness.route_trap import RouteTrap
 from harness.server import run_binary
+
+
+@troupe_only
+class SlowRoute(MigrationCase):
+    def before_start(self) -> None:
+        trap = RouteTrap()
+        self.addCleanup(trap.close)
+        trap.slow_interest = b"$TROUPE.MOVED.S"
+        trap.insert(self.go.nodes + self.cluster.nodes)
+
+    def test_a_wildcard_subscriber_does_not_swallow_the_probe(self) -> None:
+        nodes = self.begin()
+        self.make("S", num_replicas=1)
+        self.a.store("s.a", "job")
+        Reader(self, nodes[0].server, ">")
+        self.migrate()
+        self.assertEqual((self.served_here(), self.a.bodies()), ({"S"}, {1: b"job"}))
 
 
 @troupe_only

@@ -29,6 +29,15 @@ struct gathered_answer {
   desk_answer sum;
 };
 
+/// nats-server confirms the probe's subject on the system account's route, and announces it on
+/// another. A probe in between would reach only subscribers of wildcards, who do not answer.
+bool is_probe_announced(routing::shard_core& at, const std::string& probe) {
+  bool is_announced = false;
+  at.clear_notification(
+      at.register_notification(probe, {}, [&](bool is_present) { is_announced = is_present; }));
+  return is_announced;
+}
+
 } // namespace
 
 void traffic_desk::open(routing::internal_client& listener) {
@@ -226,8 +235,9 @@ void traffic_desk::fence(const answer_to& answer) {
       if (m == nullptr || m->body().empty())
         state->sum = not_yet("nats-server's stream does not answer");
     };
-    if (!parts_.front->gate_at(0).client().request(in, {stream.probe, {}, probe_headers, {}},
-                                                   fence_patience, take))
+    if (!is_probe_announced(in->shard(0).core(), stream.probe)
+        || !parts_.front->gate_at(0).client().request(in, {stream.probe, {}, probe_headers, {}},
+                                                      fence_patience, take))
       take(nullptr);
   }
 }

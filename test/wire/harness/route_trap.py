@@ -4,6 +4,7 @@ import contextlib
 import re
 import socket
 import threading
+import time
 from collections.abc import Callable, Iterable
 
 from .balancer import Balancer
@@ -18,6 +19,7 @@ class RouteTrap(contextlib.ExitStack):
         self._awaited: list[bytes] = []
         self._action: Callable[[], None] = lambda: None
         self._drops = False
+        self.slow_interest: bytes | None = None  # a route stalls before it announces this subject
 
     def insert(self, nodes: list[Node]) -> None:
         """Before they start. All routes to them then pass the trap."""
@@ -65,6 +67,8 @@ class _Relay(Balancer):
                     op += reader.read(int(op.split()[-1]) + 2)
                     if not self.trap.passes(op):
                         continue
+                elif op.startswith(b"RS+ ") and self.trap.slow_interest in op.split():
+                    time.sleep(0.3)
                 sink.sendall(op)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
