@@ -91,7 +91,7 @@ private:
   std::size_t retries_left_ = 0;              // before the next pause
   std::int64_t retry_at_ = never, logs_at_ = INT64_MIN;
   std::int64_t hold_check_at_ = never; // the end of a backup's hold wakes no consumer
-  unsigned pauses_ = 0; // since the last retry that was confirmed
+  unsigned pauses_ = 0;                // since the last retry that was confirmed
   letter_trouble trouble_;
   std::uint64_t stored_ = 0, reported_losses_ = 0;
 };

@@ -25,7 +25,7 @@ std::int64_t bounded_time(json_value of) {
   return time ? std::clamp<std::int64_t>(time->unix_ns(), 0, highest_foreign_number) : 0;
 }
 
-foreign_state state_of(json_value info) {
+foreign_state state_of(const json_value& info) {
   foreign_state out{bounded_number(info.at("/state/messages")),
                     bounded_number(info.at("/state/bytes")),
                     bounded_number(info.at("/state/first_seq")),
@@ -41,7 +41,7 @@ foreign_state state_of(json_value info) {
   return out;
 }
 
-void add_origins(foreign_stream& to, json_value info) {
+void add_origins(foreign_stream& to, const json_value& info) {
   const auto is_idle = [](json_value origin) {
     return origin["active"].signed_number() < 0 || refusal_in(origin);
   };
@@ -65,7 +65,7 @@ void add_origins(foreign_stream& to, json_value info) {
   }
 }
 
-result<foreign_consumer> consumer_of(json_value info) {
+result<foreign_consumer> consumer_of(const json_value& info) {
   foreign_consumer out;
   out.name = info["name"].text();
   auto config = read_consumer_config(info["config"].json());

@@ -39,7 +39,7 @@ void space_plan_core::add_server(json_value statusz) {
        space{memory - statusz["memory"].amount(), memory}});
 }
 
-void space_plan_core::add_account(const std::string& name, json_value info) {
+void space_plan_core::add_account(const std::string& name, const json_value& info) {
   if (!info["tiers"].exists()) return add_share({name, 0}, info);
   for (std::int64_t replicas = 1; replicas <= highest_room_tier; ++replicas)
     if (const json_value tier = info["tiers"][fmt::format("R{}", replicas)]; tier.exists())

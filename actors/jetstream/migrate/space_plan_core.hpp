@@ -21,7 +21,7 @@ public:
   /// `statusz`: the member `jetstream` of that page. A server without it counts as large enough.
   void add_server(json_value statusz);
   /// `info`: the answer to `$JS.API.INFO`. An account without it has no limits.
-  void add_account(const std::string& name, json_value info);
+  void add_account(const std::string& name, const json_value& info);
 
   /// Takes the room for all replicas, or nothing.
   result<void> take(const std::string& account, const stream_config& stream, std::uint64_t bytes);

@@ -34,7 +34,7 @@ bool backup_order_core::needs_hold(const account_stream& id) const {
   return its != progress_.end() && its->second.saves > 1;
 }
 
-void backup_order_core::on_survey(stream_survey found) {
+void backup_order_core::on_survey(stream_survey&& found) {
   ++now_;
   for (auto& [id, one] : found) {
     compare(progress_[id], streams_[id], one);

@@ -42,7 +42,7 @@ public:
   bool is_dropped(const account_stream& id) const;
 
   /// A stream that an earlier survey had and this one lacks may have changed in any way.
-  void on_survey(stream_survey found);
+  void on_survey(stream_survey&& found);
   /// After a survey. None: the backup is whole.
   std::vector<step> next_round() const;
   /// The next survey should stop its dead letters: a busy cycle has no quiet moment otherwise.

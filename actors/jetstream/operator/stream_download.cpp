@@ -67,7 +67,7 @@ private:
     const auto checked = storage::check_chain(
         set_, next_, [this](stream_seq at) { out_.show("comparing ", next_, value(at)); });
     if (checked) is_wasteful_ = *checked;
-    else if (earlier == nullptr) return checked;
+    else if (earlier == nullptr) return checked.error();
     else warn("it is saved in full, since its earlier runs do not fit: " + checked.error().context);
     return static_cast<bool>(checked);
   }

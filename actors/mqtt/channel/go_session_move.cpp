@@ -48,24 +48,22 @@ void go_session_move::call(const api_query& query, api_errc allowed, api_calls::
 }
 
 void go_session_move::fetch(const api_query& query, message_handler then) {
-  call(query, api_errc::no_message_found,
-       [then = std::move(then)](const api_response& answer) {
-         const json_value found = answer["message"];
-         if (!found.exists()) return then(std::nullopt);
-         then(go_message{found["seq"].number(), unix_ns_of(found["time"]),
-                         std::string(found["subject"].text()),
-                         base64_decode(found["hdrs"].text()).value_or(""),
-                         base64_decode(found["data"].text()).value_or("")});
-       });
+  call(query, api_errc::no_message_found, [then = std::move(then)](const api_response& answer) {
+    const json_value found = answer["message"];
+    if (!found.exists()) return then(std::nullopt);
+    then(go_message{found["seq"].number(), unix_ns_of(found["time"]),
+                    std::string(found["subject"].text()),
+                    base64_decode(found["hdrs"].text()).value_or(""),
+                    base64_decode(found["data"].text()).value_or("")});
+  });
 }
 
 void go_session_move::fetch_next(std::string_view stream, std::string_view filter, uint64_t from,
                                  message_handler then) {
-  fetch(next_message_query(stream, from, filter),
-        [from, then = std::move(then)](std::optional<go_message> found) {
-          then(found && found->seq >= from && found->seq < UINT64_MAX ? std::move(found)
-                                                                      : std::nullopt);
-        });
+  fetch(next_message_query(stream, from, filter), [from, then = std::move(then)](
+                                                      std::optional<go_message> found) {
+    then(found && found->seq >= from && found->seq < UINT64_MAX ? std::move(found) : std::nullopt);
+  });
 }
 
 void go_session_move::after_commit(std::function<void()> then) {
