@@ -417,8 +417,9 @@ void stream_writer::trim(size_t keep_bytes) {
     piece& oldest = pieces_.front();
     if (held <= keep_bytes || oldest.offset + oldest.data->used > oldest.in->written) break;
     held -= oldest.data->used;
-    if (oldest.data.use_count() == 1 && oldest.data->capacity == max_block_bytes
-        && spare_.size() < max_spare_blocks)
+    // Dropping this copy orders the reads of other threads before the reuse; use_count() does not.
+    const bool is_unshared = std::shared_ptr(oldest.data).use_count() == 2;
+    if (is_unshared && oldest.data->capacity == max_block_bytes && spare_.size() < max_spare_blocks)
       spare_.push_back(std::move(oldest.data));
     pieces_.pop_front();
   }
