@@ -144,6 +144,16 @@ TEST_CASE("migration: the comparison names a difference of each kind") {
   CHECK(names("in max_deliver", [](auto& s) { s.consumers[0].config.max_deliver = 3; }));
   CHECK(names("ack floor 1", [](auto& s) { s.consumers[0].summary.floor.stream = 1; }));
   CHECK(names("has 4 deliveries", [](auto& s) { s.consumers[0].summary.delivered = {4, 4}; }));
+
+  served_stream later = equal;
+  later.info.state = {6, 600, 1, 6, 0, 0, {}};
+  later.consumers[0].summary = {{7, 6}, {7, 6}, 0};
+  CHECK(later_difference(theirs, consumers, later).empty());
+  later.consumers[0].summary = {{2, 2}, {2, 2}, 0};
+  CHECK(later_difference(theirs, consumers, later).find("has 2 deliveries") != std::string::npos);
+  later.info.state.last = 3;
+  CHECK(later_difference(theirs, consumers, later).find("4 to 4") != std::string::npos);
+
   theirs.state.last = 6;
   CHECK(names("sequences 5 to 6", [](auto&) {}));
 }

@@ -130,16 +130,34 @@ class AtRest(MigrationCase):
         self.migrate()
         self.assertEqual(view(self.a, "S"), before)
 
+    def note_at_go(self, key: str, text: str) -> None:
+        go = self.at_go()
+        config = go.api("STREAM.INFO.S")["config"]
+        self.assertNotIn(key, config["metadata"])
+        config["metadata"][key] = text
+        self.assertNotIn("error", go.api("STREAM.UPDATE.S", config))
+        go.c.close()
+        wait_until(lambda: not self.go.nodes[0].server.json("/varz")["connections"], "the client's end")
+
+    def test_a_later_run_makes_up_for_the_comparison(self) -> None:
+        self.begin()
+        self.make("S")
+        self.a.consumer()
+        self.migrate()
+        self.a.store("s.a", "since")
+        self.note_at_go("moved_to_troupe.comparison.open", "true")
+        self.migrate()
+        self.assertTrue(self.a.api("CONSUMER.DELETE.S.C")["success"])
+        self.migrate()
+        self.note_at_go("moved_to_troupe.comparison.open", "true")
+        self.assertRegex(self.migrate(code=1), 'failed A > S: .*consumer "C" is missing')
+        self.assertRegex(self.migrate("--force"), 'warning A > S: .*consumer "C" is missing')
+
     def test_a_noted_difference_fails_later_runs(self) -> None:
         self.begin()
         self.make("S")
         self.migrate()
-        go = self.at_go()
-        config = go.api("STREAM.INFO.S")["config"]
-        config["metadata"]["moved_to_troupe.comparison.failed"] = "a consumer is missing"
-        self.assertNotIn("error", go.api("STREAM.UPDATE.S", config))
-        go.c.close()
-        wait_until(lambda: not self.go.nodes[0].server.json("/varz")["connections"], "the client's end")
+        self.note_at_go("moved_to_troupe.comparison.failed", "a consumer is missing")
         self.assertRegex(self.migrate(code=1), "failed A > S: .*a consumer is missing")
         self.assertRegex(self.migrate("--force"), "warning A > S: .*a consumer is missing")
 

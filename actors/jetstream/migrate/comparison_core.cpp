@@ -92,4 +92,17 @@ std::string moved_difference(const foreign_stream& theirs,
   return {};
 }
 
+std::string later_difference(const foreign_stream& theirs,
+                             std::span<const moved_consumer> their_consumers, served_stream ours) {
+  std::map<std::string_view, std::uint64_t> deliveries;
+  for (const moved_consumer& one : their_consumers)
+    deliveries[one.name] = one.summary.delivered.consumer;
+  for (foreign_consumer& one : ours.consumers)
+    if (const auto then = deliveries.find(one.name); then != deliveries.end())
+      one.summary.delivered.consumer = std::min(one.summary.delivered.consumer, then->second);
+  copy_report copy;
+  copy.last = std::min(theirs.state.last, ours.info.state.last);
+  return moved_difference(theirs, their_consumers, copy, ours);
+}
+
 } // namespace troupe::jetstream

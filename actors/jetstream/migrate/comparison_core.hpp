@@ -23,5 +23,8 @@ std::string late_messages(const foreign_stream& theirs, std::uint64_t last);
 std::string moved_difference(const foreign_stream& theirs,
                              std::span<const moved_consumer> their_consumers,
                              const copy_report& copy, const served_stream& ours);
+/// The same after a run that broke off before it. Clients have worked on `ours` since.
+std::string later_difference(const foreign_stream& theirs,
+                             std::span<const moved_consumer> their_consumers, served_stream ours);
 
 } // namespace troupe::jetstream

@@ -117,7 +117,7 @@ result<void> foreign_side::begin_stop() {
 }
 
 result<void> foreign_side::stop() {
-  return api_.update(with_pauses(moved_config(config_), pauses_));
+  return api_.update(with_pauses(as_uncompared(moved_config(config_)), pauses_));
 }
 
 result<std::vector<foreign_consumer>> foreign_side::consumers_at_rest() {
@@ -215,7 +215,18 @@ result<void> foreign_side::resume() {
   return updated ? resumed : updated;
 }
 
-result<void> foreign_side::note_difference(const std::string& difference) {
+result<std::vector<moved_consumer>> foreign_side::stopped_consumers() {
+  auto all = api_.consumers(name());
+  if (!all) return all.error();
+  std::vector<moved_consumer> out;
+  for (foreign_consumer& one : *all) {
+    if (has_pause_of_move(one)) one.config.pause_until = own_pause_of(pauses_, one.name);
+    out.push_back(moved(one, {}));
+  }
+  return out;
+}
+
+result<void> foreign_side::note_comparison(const std::string& difference) {
   return api_.update(with_pauses(with_difference(moved_config(config_), difference), pauses_));
 }
 

@@ -49,8 +49,10 @@ public:
   result<void> resume();
   /// Removes the last traces.
   result<void> unmark();
-  /// After the move, for later runs.
-  result<void> note_difference(const std::string& difference);
+  /// As an earlier run has left them, with their own pauses.
+  result<std::vector<moved_consumer>> stopped_consumers();
+  /// After the move, for later runs. Empty: both sides are equal.
+  result<void> note_comparison(const std::string& difference);
 
 private:
   bool knows_all_acks(const std::vector<foreign_consumer>& now) const;

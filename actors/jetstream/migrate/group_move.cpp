@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "actors/jetstream/migrate/comparison_core.hpp"
+#include "actors/jetstream/migrate/earlier_move.hpp"
 #include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/foreign_side.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
@@ -257,7 +258,7 @@ private:
     }
     const nanos until = steady_now() + replicas_awaited_in_pause;
     for (member& one : members_)
-      if (done) one.served = own_state(one);
+      if (done) one.served = read_served_stream(session_, one.theirs.name());
     for (const member& one : members_)
       while (done && steady_now() < until && is_growing(one))
         run_.port.pause(look_every);
@@ -272,16 +273,6 @@ private:
         run_.port.call({session_.account(), "$JS.API.STREAM.INFO." + one.theirs.name(), {}, {}}, {},
                        load_patience);
     return answer ? read_foreign_stream(*answer) : answer.error();
-  }
-
-  result<served_stream> own_state(const member& one) {
-    const std::string& name = one.theirs.name();
-    auto consumers = read_foreign_consumers(
-        [&](std::uint64_t offset) { return session_.call(consumer_list_query(name, offset)); });
-    const auto answer = consumers ? session_.call(stream_info_query(name)) : consumers.error();
-    auto info = answer ? read_foreign_stream(*answer) : answer.error();
-    if (!info) return info.error();
-    return served_stream{std::move(*info), std::move(*consumers)};
   }
 
   /// A stream with replicas starts anew when its group begins. A copy of a member has to reach that
@@ -307,16 +298,15 @@ private:
            && std::ranges::all_of(run_.node.members(), &cluster_member::is_up);
   }
 
-  /// Returns the difference. No later run could find it, since clients change the stream.
+  /// Returns the difference. A later run may miss it, since clients change the stream.
   std::string compare(member& one) {
     const auto theirs = one.served ? api_.info(one.theirs.name()) : one.served.error();
     if (!theirs)
       return "it has moved, but was not compared: " + theirs.error().context
              + ". Keep nats-server, and run the command again";
     std::string difference = moved_difference(*theirs, one.consumers, one.report, *one.served);
-    if (difference.empty()) return difference;
-    if (const auto noted = one.theirs.note_difference(difference); !noted)
-      difference += ". A later run will NOT report this, since " + noted.error().context;
+    if (const auto noted = one.theirs.note_comparison(difference); !noted && !difference.empty())
+      difference += ". A later run may NOT report this, since " + noted.error().context;
     return difference;
   }
 
@@ -339,7 +329,11 @@ void move_streams(const run_parts& run, const std::string& account,
     group_mover mover(run, account);
     const result<void> done = mover.move(streams);
     if (done) return mover.conclude();
-    if (mover.has_moved_before()) return;
+    if (mover.has_moved_before()) {
+      for (const std::string& name : streams)
+        check_earlier_move(run, account, name);
+      return;
+    }
     if (done.error().code == errc::limit_exceeded && attempt < most_attempts
         && !mover.is_past_return())
       continue;

@@ -8,8 +8,8 @@
 #include <set>
 #include <utility>
 
-#include "actors/jetstream/migrate/comparison_core.hpp"
 #include "actors/jetstream/migrate/dry_run.hpp"
+#include "actors/jetstream/migrate/earlier_move.hpp"
 #include "actors/jetstream/migrate/foreign_api.hpp"
 #include "actors/jetstream/migrate/group_move.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
@@ -61,13 +61,6 @@ private:
     run_.journal.add({run_event::kind::warning, account, stream, std::move(text)});
   }
   void show_figures() const { run_.journal.set_figures(moved_ + earlier_, left_, bytes_left_); }
-  /// False: only --force goes on in spite of it.
-  bool accepts(const std::string& account, const std::string& stream,
-               const std::string& risk) const {
-    if (run_.options.is_forced) warn(account, stream, risk);
-    else fail(account, stream, risk + "; or accept that with --force");
-    return run_.options.is_forced;
-  }
   bool is_wanted(const std::string& account, const std::string& stream) const {
     const migration_options& only = run_.options;
     return (only.account.empty() || only.account == account)
@@ -91,10 +84,11 @@ private:
                    "this JetStream cluster has no leader yet: see `troupe status`"};
     for (const cluster_member& one : run_.node.members())
       if (!one.is_up)
-        is_blocked_ |= !accepts({}, {},
-                                fmt::format("server {} is down, and would hold no traffic if it "
-                                            "returned during a pause. Start it",
-                                            go_quote(one.name)));
+        is_blocked_ |=
+            !run_.accepts({}, {},
+                          fmt::format("server {} is down, and would hold no traffic if it "
+                                      "returned during a pause. Start it",
+                                      go_quote(one.name)));
     if (!run_.node.reaches_origin())
       return error{errc::unavailable, "this server has no route to a nats-server with JetStream"};
     const link_census_ptr census = run_.node.shared().census();
@@ -131,7 +125,7 @@ private:
     room_.add_server(status ? status->at("/data/jetstream") : json_value{});
     const auto server = ask_server(id, ".VARZ", "", read_foreign_server);
     if (server && server->leaf_nodes + server->gateways > 0)
-      is_blocked_ |= !accepts(
+      is_blocked_ |= !run_.accepts(
           {}, {},
           fmt::format("server {} has {} and {}, whose traffic cannot be held. Disconnect them",
                       go_quote(server->name),
@@ -143,7 +137,7 @@ private:
     const auto server = ask_server(id, ".VARZ", "", read_foreign_server);
     if (!server) return server.error();
     if (server->clients + server->leaf_nodes + server->gateways > 0)
-      is_blocked_ |= !accepts(
+      is_blocked_ |= !run_.accepts(
           {}, {},
           fmt::format(
               "nats-server {} has {}, {} and {}, whose traffic cannot be held. Move them to Troupe",
@@ -186,24 +180,6 @@ private:
          "status`, and run the command again");
   }
 
-  /// Its run may have broken off before the comparison. Clients may have changed all else since.
-  void check_moved_before(const std::string& account, const foreign_stream& theirs) const {
-    const std::string& name = theirs.config.name;
-    if (const std::string found = noted_difference(theirs.config); !found.empty()) {
-      accepts(account, name,
-              "an earlier run has found a difference: " + found + ". Keep nats-server");
-      return;
-    }
-    if (theirs.config.storage == storage_type::memory) return; // a restart may have emptied it
-    move_session session(run_, account);
-    if (!session.account()) static_cast<void>(session.order(desk_step::prepare, survey_patience));
-    const auto answer = session.call(stream_info_query(name));
-    const auto ours = answer ? read_foreign_stream(*answer) : answer.error();
-    const std::string why = ours ? late_messages(theirs, ours->state.last)
-                                 : "it has moved, but was not compared: " + ours.error().context;
-    if (!why.empty()) fail(account, name, why);
-  }
-
   void list(const std::string& account) {
     foreign_api api(run_.port, account);
     const auto names = api.names();
@@ -219,7 +195,7 @@ private:
       if (info && is_here && is_marked_as_moved(info->config)) {
         ++earlier_;
         check_replicas(account, name);
-        if (counts) check_moved_before(account, *info);
+        if (counts) check_earlier_move(run_, account, name);
         continue;
       }
       ++left_;
@@ -243,17 +219,18 @@ private:
                              [this](std::size_t n) { return may_move(streams_[n]); }))
       return;
     for (const std::string& origin : group.unsafe_origins)
-      if (!accepts(account, names.back(),
-                   fmt::format(
-                       "it copies {} of another account or domain. Unless that has the "
-                       "retention `limits`, both sides would take its messages. Move with a stop",
-                       go_quote(origin))))
+      if (!run_.accepts(
+              account, names.back(),
+              fmt::format(
+                  "it copies {} of another account or domain. Unless that has the "
+                  "retention `limits`, both sides would take its messages. Move with a stop",
+                  go_quote(origin))))
         return;
     if (surveyed_accounts_.insert(account).second) survey_account(account);
     space_plan_core room = room_;
     for (const std::size_t n : group.streams)
       if (const auto ok = room.take(account, streams_[n].config, states_[n].bytes);
-          !ok && !accepts(account, streams_[n].config.name, ok.error().context))
+          !ok && !run_.accepts(account, streams_[n].config.name, ok.error().context))
         return;
     if (run_.options.is_dry_run ? rehearse(account, names) : move(group, names))
       room_ = std::move(room);
@@ -307,14 +284,16 @@ private:
       return false;
     }
     if (may_copy_again(one)
-        && !accepts(one.account, name,
-                    "nats-server does not tell how far its sources have come, so finished messages "
-                    "may come again. Upgrade it to 2.15, or move with a stop"))
+        && !run_.accepts(
+            one.account, name,
+            "nats-server does not tell how far its sources have come, so finished messages "
+            "may come again. Upgrade it to 2.15, or move with a stop"))
       return false;
     if (!keeps_failed_jobs(one)
-        && !accepts(one.account, name,
-                    "it may have failed jobs, which are LOST at this cluster's protocol level. Run "
-                    "`troupe cluster upgrade`"))
+        && !run_.accepts(
+            one.account, name,
+            "it may have failed jobs, which are LOST at this cluster's protocol level. Run "
+            "`troupe cluster upgrade`"))
       return false;
     move_session session(run_, one.account);
     if (!session.order(desk_step::prepare, survey_patience)) return true; // the move says why
@@ -324,10 +303,11 @@ private:
     for (const routing::stream_import& import : links->imports.streams())
       for (const std::string& subject : one.config.subjects)
         if (import.filter_there(subject))
-          return accepts(one.account, name,
-                         fmt::format("it stores {} of account {}, which is LOST during the pause. "
-                                     "Stop those publishers",
-                                     go_quote(import.from), go_quote(import.exporter)));
+          return run_.accepts(
+              one.account, name,
+              fmt::format("it stores {} of account {}, which is LOST during the pause. "
+                          "Stop those publishers",
+                          go_quote(import.from), go_quote(import.exporter)));
     return true;
   }
 
@@ -344,7 +324,7 @@ private:
       }
       for (const move_remark& remark : found->remarks)
         if (remark.remedy.empty()) warn(account, name, remark.text);
-        else would_move &= accepts(account, name, remark.text + ". " + remark.remedy);
+        else would_move &= run_.accepts(account, name, remark.text + ". " + remark.remedy);
       if (group.front() != name) found->figures += "; in one pause with " + group.front();
       events.push_back({run_event::kind::would_move, account, name, std::move(found->figures)});
     }

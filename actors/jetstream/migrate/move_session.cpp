@@ -16,6 +16,14 @@ constexpr std::chrono::milliseconds ask_again_after{3};
 
 } // namespace
 
+bool run_parts::accepts(const std::string& account, const std::string& stream,
+                        const std::string& risk) const {
+  if (options.is_forced) journal.add({run_event::kind::warning, account, stream, risk});
+  else
+    journal.add({run_event::kind::failed, account, stream, risk + "; or accept that with --force"});
+  return options.is_forced;
+}
+
 move_session::move_session(const run_parts& run, std::string account)
     : run_(run), move_(random_seed()), name_(std::move(account)), nodes_(run.node.members()) {
   for (const cluster_member& one : nodes_)

@@ -19,6 +19,10 @@ struct run_parts {
   node_bus& port;
   run_journal& journal;
   const migration_options& options;
+
+  /// Reports the risk. False: only --force goes on in spite of it.
+  bool accepts(const std::string& account, const std::string& stream,
+               const std::string& risk) const;
 };
 
 class move_session {

@@ -12,6 +12,7 @@ namespace {
 constexpr const char* moved_key = "moved_to_troupe";
 constexpr std::string_view pause_key_prefix = "moved_to_troupe.";
 constexpr const char* difference_key = "moved_to_troupe.comparison.failed"; // no consumer's name
+constexpr const char* uncompared_key = "moved_to_troupe.comparison.open";
 
 void copy_taken_fields(const stream_config& from, stream_config& to) {
   to.subjects = from.subjects;
@@ -69,6 +70,13 @@ stream_config moved_config(const stream_config& original) {
   return out;
 }
 
+bool is_uncompared(const stream_config& marked) { return marked.metadata.contains(uncompared_key); }
+
+stream_config as_uncompared(stream_config marked) {
+  marked.metadata[uncompared_key] = "true";
+  return marked;
+}
+
 std::string noted_difference(const stream_config& marked) {
   const auto note = marked.metadata.find(difference_key);
   return note == marked.metadata.end() ? "" : note->second;
@@ -78,7 +86,7 @@ stream_config with_difference(stream_config marked, std::string_view difference)
   constexpr std::size_t most_bytes = 512;
   if (difference.size() > most_bytes)
     difference = difference.substr(0, std::min(most_bytes, difference.rfind(' ', most_bytes)));
-  marked.metadata[difference_key] = difference;
+  if (!difference.empty()) marked.metadata[difference_key] = difference;
   return marked;
 }
 

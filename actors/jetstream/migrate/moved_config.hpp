@@ -33,6 +33,9 @@ stream_config probed_config(const stream_config& original);
 /// It takes no publishes but probes, answers no direct gets, and republishes nothing.
 stream_config moved_config(const stream_config& original);
 
+/// From the stop of the stream until a run has compared both sides.
+bool is_uncompared(const stream_config& marked);
+stream_config as_uncompared(stream_config marked);
 /// What the comparison after its move has found. Empty: nothing.
 std::string noted_difference(const stream_config& marked);
 stream_config with_difference(stream_config marked, std::string_view difference);
