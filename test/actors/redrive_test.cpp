@@ -52,8 +52,8 @@ struct two_streams : redrive_port {
     d.store().append("dead", dead_letter_headers({}, {"S", of, subject, job, 1, 1, "max_deliver"}),
                      body, d.now);
   }
-  std::uint64_t run(std::uint64_t count = 0, std::string origin = {}) {
-    const redrive_wishes wishes{"", "D", "", count, false, std::move(origin)};
+  std::uint64_t run(std::uint64_t count = 0, std::string origin = {}, bool is_forced = false) {
+    const redrive_wishes wishes{"", "D", "", count, false, std::move(origin), is_forced};
     redrive_core core(*this, wishes, 30s,
                       [this](stream_seq, const std::string& why) { failures.push_back(why); });
     for (auto ok = core.begin(); ok && !core.is_done();)
@@ -289,6 +289,19 @@ TEST_CASE("redrive: a letter stays unless its origin keeps the job") {
   CHECK(f.letters() == 1);
   CHECK(f.failures.at(0).find(why) != std::string::npos);
   CHECK(f.time <= 30s);
+}
+
+TEST_CASE("redrive: only by force does a job push out the backlog of another consumer") {
+  two_streams f;
+  f.change([](stream_config& config) { config.max_msgs = 1; });
+  f.letter(1, "B");
+  REQUIRE(f.run() == 1);
+  f.letter(2, "A");
+  CHECK(f.run(0, "S") == 0);
+  CHECK(f.failures.at(0).find("consumer \"B\" has yet to finish") != std::string::npos);
+  CHECK(f.run(0, "S", true) == 1);
+  f.letter(3, "A");
+  CHECK(f.run(0, "S", true) == 0);
 }
 
 TEST_CASE("redrive: all consumers get the job of one that is gone, and a reset one gets all jobs") {

@@ -127,7 +127,7 @@ struct redrive_call {
   /// A redrive outruns the workers. A limit that discards old messages would then remove jobs whose
   /// letters are deleted already. Returns the refusal.
   std::string check_room(const incoming_message& m, const std::vector<job_death>& deaths,
-                         const std::vector<const consumer_core*>& takers) const {
+                         const std::vector<const consumer_core*>& takers, bool is_forced) {
     const stream_config& config = core.config();
     const storage::stream_store& store = core.store();
     std::uint64_t size = store.size_of(m.subject.size(), m.headers.size(), m.body.size());
@@ -148,11 +148,15 @@ struct redrive_call {
     for (const consumer_core* one : takers)
       if (replaces && works_off_jobs(one->config()) && one->needs(there.first, m.subject))
         return would_drop("consumer " + go_quote(one->name()) + " has");
-    for (const job_death& death : deaths) {
-      consumer_core* const own = consumers.find(death.consumer);
-      const stream_seq oldest = own != nullptr ? own->oldest_message() : stream_seq{};
+    if (last == stream_seq{}) return {};
+    budget.spend(consumers.all().size() / takers_per_item);
+    for (const auto& [name, one] : consumers.all()) {
+      const bool is_own = std::ranges::count(deaths, name, &job_death::consumer) > 0;
+      if (!is_own && (is_forced || !works_off_jobs(one.config()))) continue;
+      const stream_seq oldest = consumers.find(name)->oldest_message();
       if (oldest != stream_seq{} && oldest <= last)
-        return would_drop("consumer " + go_quote(death.consumer) + " has");
+        return would_drop("consumer " + go_quote(name) + " has")
+               + (is_own ? "" : ". If nobody reads that consumer, use --origin with --force");
     }
     return {};
   }
@@ -176,7 +180,7 @@ struct redrive_call {
     if (const objection found = core.check(m, nullptr, now))
       return found->why ? found->why->description : "the stream cannot check it";
     if (!m.is_wanted) return "no consumer takes its subject, so the stream would drop it";
-    if (std::string why = check_room(m, deaths, takers); !why.empty()) return why;
+    if (std::string why = check_room(m, deaths, takers, is_forced); !why.empty()) return why;
     const stream_seq seq = core.append(m, now, republished).seq;
     consumers.moves().last_redriven = seq;
     consumers.receipts().add(seq, deaths);
