@@ -301,6 +301,7 @@ TEST_CASE("redrive: only by force does a job push out the backlog of another con
   CHECK(f.failures.at(0).find("consumer \"B\" has yet to finish") != std::string::npos);
   CHECK(f.run(0, "S", true) == 1);
   f.letter(3, "A");
+  f.letter(4, "gone");
   CHECK(f.run(0, "S", true) == 0);
 }
 
