@@ -142,7 +142,7 @@ class AtRest(MigrationCase):
     def test_a_later_run_makes_up_for_the_comparison(self) -> None:
         self.begin()
         self.make("S")
-        self.a.consumer()
+        self.a.consumer(pause_until="2020-01-01T00:00:00Z")
         self.migrate()
         self.a.store("s.a", "since")
         self.note_at_go("moved_to_troupe.comparison.open", "true")
@@ -151,7 +151,11 @@ class AtRest(MigrationCase):
         self.migrate()
         self.note_at_go("moved_to_troupe.comparison.open", "true")
         self.assertRegex(self.migrate(code=1), 'failed A > S: .*consumer "C" is missing')
+        self.a.consumer()
         self.assertRegex(self.migrate("--force"), 'warning A > S: .*consumer "C" is missing')
+        self.migrate(code=1)
+        self.migrate("--account", "A", "--stream", "S", "--force")
+        self.migrate()
 
     def test_a_noted_difference_fails_later_runs(self) -> None:
         self.begin()

@@ -107,6 +107,12 @@ class Kills(MigrationCase):
         self.assertTrue(killed, said)
         return killed[0]
 
+    def is_uncompared(self) -> bool:
+        with contextlib.closing((go := self.at_go()).c):
+            metadata = go.api("STREAM.INFO.S")["config"]["metadata"]
+        wait_until(lambda: not self.go.nodes[0].server.json("/varz")["connections"], "the client's end")
+        return "moved_to_troupe.comparison.open" in metadata
+
     def break_and_repeat(self, phase: str, victim: str) -> None:
         late_ack = self.reader(self.cluster.nodes[0]).pull("S.slow").next().reply
         node = self.kill_in(phase, victim)
@@ -117,7 +123,10 @@ class Kills(MigrationCase):
         with contextlib.suppress(Timeout):
             is_acked = a.ask(late_ack, "+ACK") == (b"", b"")
         self.cluster.start(node)
+        if (phase, victim) == ("release", "leader"):
+            self.assertTrue(self.is_uncompared())
         self.assertIn("0 left at nats-server", self.migrate())
+        self.assertFalse(self.is_uncompared())
         if is_acked:
             self.assertEqual(self.at(node).insist("$JS.API.CONSUMER.INFO.S.slow")["num_ack_pending"], 0)
 

@@ -94,12 +94,20 @@ std::string moved_difference(const foreign_stream& theirs,
 
 std::string later_difference(const foreign_stream& theirs,
                              std::span<const moved_consumer> their_consumers, served_stream ours) {
-  std::map<std::string_view, std::uint64_t> deliveries;
-  for (const moved_consumer& one : their_consumers)
-    deliveries[one.name] = one.summary.delivered.consumer;
+  if (theirs.config.storage == storage_type::memory && ours.info.state.last < theirs.state.last)
+    return "Troupe lacks messages of this memory stream, as after a restart";
+  std::map<std::string_view, foreign_consumer*> by_name;
   for (foreign_consumer& one : ours.consumers)
-    if (const auto then = deliveries.find(one.name); then != deliveries.end())
-      one.summary.delivered.consumer = std::min(one.summary.delivered.consumer, then->second);
+    by_name[one.name] = &one;
+  for (const moved_consumer& then : their_consumers) {
+    foreign_consumer* const now = by_name[then.name];
+    if (now == nullptr) continue;
+    auto& deliveries = now->summary.delivered.consumer;
+    deliveries = std::min(deliveries, then.summary.delivered.consumer);
+    // nats-server's mark has only the pauses that were in force.
+    const auto config = read_consumer_config(then.config);
+    if (config && !config->pause_until && !now->is_paused) now->config.pause_until.reset();
+  }
   copy_report copy;
   copy.last = std::min(theirs.state.last, ours.info.state.last);
   return moved_difference(theirs, their_consumers, copy, ours);

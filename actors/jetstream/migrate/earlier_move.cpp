@@ -20,9 +20,17 @@ result<void> compare_earlier_move(const run_parts& run, const std::string& accou
   foreign_api api(run.port, account);
   const auto theirs = api.info(name);
   if (!theirs) return theirs.error();
+  foreign_side side(api, run.port, *theirs);
+  // If the note fails, the next run repeats this check.
+  const auto note = [&](const std::string& difference) {
+    const bool is_settled = run.options.is_forced && run.options.stream == name;
+    if (!run.options.is_dry_run)
+      static_cast<void>(side.note_comparison(is_settled ? "" : difference));
+  };
   if (const std::string found = noted_difference(theirs->config); !found.empty()) {
-    run.accepts(account, name,
-                "an earlier run has found a difference: " + found + ". Keep nats-server");
+    if (run.accepts(account, name,
+                    "an earlier run has found a difference: " + found + ". Keep nats-server"))
+      note(found);
     return {};
   }
   move_session session(run, account);
@@ -36,7 +44,6 @@ result<void> compare_earlier_move(const run_parts& run, const std::string& accou
       run.journal.add({run_event::kind::failed, account, name, std::move(late)});
     return {};
   }
-  foreign_side side(api, run.port, *theirs);
   const auto consumers = side.stopped_consumers();
   auto ours = consumers ? read_served_stream(session, name) : consumers.error();
   if (!ours) return ours.error();
@@ -45,8 +52,7 @@ result<void> compare_earlier_move(const run_parts& run, const std::string& accou
     run.accepts(account, name,
                 "its run broke off before the comparison, and now " + difference
                     + ". Keep nats-server unless a client has changed that since");
-  // Without the note the next run compares again.
-  else if (!run.options.is_dry_run) static_cast<void>(side.note_comparison({}));
+  note(difference);
   return {};
 }
 
