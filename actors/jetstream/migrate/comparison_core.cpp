@@ -94,8 +94,9 @@ std::string moved_difference(const foreign_stream& theirs,
 
 std::string later_difference(const foreign_stream& theirs,
                              std::span<const moved_consumer> their_consumers, served_stream ours) {
-  if (theirs.config.storage == storage_type::memory && ours.info.state.last < theirs.state.last)
-    return "Troupe lacks messages of this memory stream, as after a restart";
+  const std::string late = late_messages(theirs, ours.info.state.last);
+  if (!late.empty() && theirs.config.storage == storage_type::memory)
+    return "a restart has emptied this memory stream, or " + late;
   std::map<std::string_view, foreign_consumer*> by_name;
   for (foreign_consumer& one : ours.consumers)
     by_name[one.name] = &one;

@@ -23,7 +23,8 @@ result<void> compare_earlier_move(const run_parts& run, const std::string& accou
   foreign_side side(api, run.port, *theirs);
   // If the note fails, the next run repeats this check.
   const auto note = [&](const std::string& difference) {
-    const bool is_settled = run.options.is_forced && run.options.stream == name;
+    const bool is_settled =
+        run.options.is_forced && run.options.account == account && run.options.stream == name;
     if (!run.options.is_dry_run)
       static_cast<void>(side.note_comparison(is_settled ? "" : difference));
   };
@@ -40,8 +41,8 @@ result<void> compare_earlier_move(const run_parts& run, const std::string& accou
     if (theirs->config.storage == storage_type::memory) return {}; // a restart may have emptied it
     const auto ours = read_served_info(session, name);
     if (!ours) return ours.error();
-    if (std::string late = late_messages(*theirs, ours->state.last); !late.empty())
-      run.journal.add({run_event::kind::failed, account, name, std::move(late)});
+    if (const std::string late = late_messages(*theirs, ours->state.last); !late.empty())
+      run.accepts(account, name, late);
     return {};
   }
   const auto consumers = side.stopped_consumers();

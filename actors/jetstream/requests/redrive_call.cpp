@@ -149,12 +149,14 @@ struct redrive_call {
       if (replaces && works_off_jobs(one->config()) && one->needs(there.first, m.subject))
         return would_drop("consumer " + go_quote(one->name()) + " has");
     if (last == stream_seq{}) return {};
-    const bool is_for_all = bystanders_of(takers, deaths).empty();
+    std::vector<const consumer_core*> receivers; // beside those where it has died
+    if (bystanders_of(takers, deaths).empty()) receivers = takers;
+    std::ranges::sort(receivers);
     budget.spend(consumers.all().size() / takers_per_item);
     for (const auto& [name, one] : consumers.all()) {
       const bool is_own =
           std::ranges::count(deaths, name, &job_death::consumer) > 0
-          || (is_for_all && works_off_jobs(one.config()) && std::ranges::count(takers, &one) > 0);
+          || (works_off_jobs(one.config()) && std::ranges::binary_search(receivers, &one));
       if (!is_own && (is_forced || !works_off_jobs(one.config()))) continue;
       const stream_seq oldest = consumers.find(name)->oldest_message();
       if (oldest != stream_seq{} && oldest <= last)
