@@ -27,6 +27,16 @@ def as_user(name: str) -> dict[str, str]:
     return {"user": name, "pass": name}
 
 
+class MigratingCaller(Caller):
+    def consumer(self, name: str = "C", stream: str = "S", **config: Any) -> Any:
+        """nats-server answers on the system account's route, which can overtake its interest in the pulls."""
+        answer = super().consumer(name, stream, **config)
+        if "deliver_subject" not in config:
+            wait_until(lambda: not self.ask(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{name}", "{malformed")[0].startswith(b"NATS/1.0 503"),
+                       f"the interest of {name}")
+        return answer
+
+
 class MigrationCase(ReplicaCase):
     """`self.go` has nats-server's nodes, `self.cluster` Troupe's, and `self.a` is a client of Troupe."""
 
@@ -51,7 +61,7 @@ class MigrationCase(ReplicaCase):
         wait_until(lambda: all(node.meta().get("leader") and not node.trouble() for node in self.go.nodes), "Go's cluster", 60)
         for node in nodes:
             wait_until(lambda n=node: self.at(n).attempt("$JS.API.STREAM.NAMES"), "the way to nats-server", 30)
-        self.a = self.at(nodes[0])
+        self.a: Caller = MigratingCaller(self, nodes[0].server, **self.login)
         return nodes
 
     def make(self, name: str, a: Caller | None = None, **config: Any) -> None:
