@@ -136,7 +136,7 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
         flag("--subject", "<filter>", "Only the letters with such a subject"),
         flag("--origin", "<stream>", "Only those of this stream, also if no consumer fits them"),
         flag("--force", "",
-             "With --origin: also if doubtful, transformed, sourced or pushing out a backlog"),
+             "With --origin: also forged, transformed or sourced ones. May drop a backlog"),
         flag("--count", "<number>", "At most so many"),
         flag("--dry-run", "", "Check and count them, and change nothing")},
        ""},
