@@ -9,7 +9,7 @@
 namespace troupe {
 
 bool wait_pool::run(std::function<void()> job, std::string_view owner) {
-  std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (stopping_ || !waiting_.has_room(owner, most_waiting_)) return false;
   waiting_.push(owner, std::move(job));
   if (machine_port::current != nullptr) {
@@ -28,7 +28,10 @@ bool wait_pool::run(std::function<void()> job, std::string_view owner) {
       }
     }
   }
-  work_there_.notify_one();
+  if (asleep_ == 0) return true;
+  --asleep_;
+  lock.unlock();  // or the thread wakes only to wait for it
+  work_there_.ring();
   return true;
 }
 
@@ -41,8 +44,8 @@ void wait_pool::stop() {
     threads.swap(threads_);
     std::swap(dropped, waiting_);
     on_machine_.reset();
+    for (; asleep_ > 0; --asleep_) work_there_.ring();
   }
-  work_there_.notify_all();
   for (std::thread& t : threads) t.join();
 }
 
@@ -60,7 +63,12 @@ void wait_pool::work() {
   std::unique_lock lock(mutex_);
   while (true) {
     ++idle_;
-    work_there_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
+    while (!stopping_ && waiting_.empty()) {
+      ++asleep_;
+      lock.unlock();
+      work_there_.wait();
+      lock.lock();
+    }
     --idle_;
     if (stopping_) return;
     std::function<void()> job = waiting_.pop();

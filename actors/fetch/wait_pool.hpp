@@ -6,7 +6,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include "actors/reactor/machine_port.hpp"
+#include "actors/reactor/thread_bell.hpp"
 #include "protocol/fair_share.hpp"
 
 namespace troupe {
@@ -41,12 +41,13 @@ private:
 
   const size_t most_threads_, most_waiting_;
   const char* const name_;  // of its threads
+  thread_bell work_there_;
   std::mutex mutex_;  // of what follows
-  std::condition_variable work_there_;
   fair_queue<std::function<void()>> waiting_;
   std::vector<std::thread> threads_;
   std::unique_ptr<machine_thread> on_machine_;  // in place of threads_
   size_t idle_ = 0;
+  size_t asleep_ = 0;  // the idle threads for which nobody has rung
   std::atomic<bool> stopping_{false};
 };
 

@@ -17,13 +17,9 @@ driver_policy::driver_policy(unsigned reactors, driver_policy_config config)
 
 void driver_policy::sample(nanos now, const driver_load& load) {
   if (load.elapsed <= nanos::zero()) return;
-  double home = 0, all = 0;
-  for (size_t r = 0; r < spread_.size(); ++r) {
-    double share = share_of(load.busy[r], load.elapsed);
-    all += share;
-    if (!spread_[r]) home += share;
-  }
-  saturated_samples_ = saturated(load, home) ? saturated_samples_ + 1 : 0;
+  double all = 0;
+  for (size_t r = 0; r < spread_.size(); ++r) all += share_of(load.busy[r], load.elapsed);
+  saturated_samples_ = saturated(load) ? saturated_samples_ + 1 : 0;
   if (saturated_samples_ >= config_.spread_windows) maybe_spread(load);
 
   if (spread_count_ == 0 || all >= config_.gather_below) {
@@ -35,8 +31,15 @@ void driver_policy::sample(nanos now, const driver_load& load) {
   }
 }
 
-bool driver_policy::saturated(const driver_load& load, double home) const {
-  return home >= config_.spread_above
+bool driver_policy::is_home_busy(const driver_load& load) const {
+  double home = 0;
+  for (size_t r = 0; r < spread_.size(); ++r)
+    if (!spread_[r]) home += share_of(load.busy[r], load.elapsed);
+  return home >= config_.spread_above;
+}
+
+bool driver_policy::saturated(const driver_load& load) const {
+  return is_home_busy(load)
          && (share_of(load.ran, load.elapsed) >= config_.spread_above
              || load.sleeps * config_.sleep_interval <= load.elapsed);
 }

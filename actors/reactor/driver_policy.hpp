@@ -49,10 +49,12 @@ public:
   bool spread(reactor_index r) const { return spread_[r]; }
   bool any_spread() const { return spread_count_ > 0; }
 
+  /// False: the sample decides the same, whatever `ran` and `sleeps` are.
+  bool is_home_busy(const driver_load& load) const;
   void sample(nanos now, const driver_load& load);
 
 private:
-  bool saturated(const driver_load& load, double home) const;
+  bool saturated(const driver_load& load) const;
   void maybe_spread(const driver_load& load);
   void gather();
 

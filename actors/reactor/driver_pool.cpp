@@ -9,6 +9,7 @@
 #include <climits>
 #include <span>
 #include <system_error>
+#include <utility>
 
 #include "actors/observe/logger.hpp"
 #include "actors/observe/thread_name.hpp"
@@ -214,12 +215,14 @@ void driver_pool::rebalance(driver& d) {
   sampled_at_ = now;
   for (size_t i = 0; i < busy_sample_.size(); ++i)
     busy_sample_[i] = nanos(busy_total_[i].exchange(0, std::memory_order_relaxed));
-  const thread_usage usage = usage_of_this_thread();
-  policy_.sample(now, {.elapsed = elapsed,
-                       .ran = usage.ran - usage_.ran,
-                       .sleeps = usage.sleeps - usage_.sleeps,
-                       .busy = busy_sample_});
-  usage_ = usage;
+  driver_load load{.elapsed = elapsed, .ran = {}, .sleeps = 0, .busy = busy_sample_};
+  // The first busy sample has the usage since the last one; spreading takes several in a row.
+  if (policy_.is_home_busy(load)) {
+    const thread_usage before = std::exchange(usage_, usage_of_this_thread());
+    load.ran = usage_.ran - before.ran;
+    load.sleeps = usage_.sleeps - before.sleeps;
+  }
+  policy_.sample(now, load);
   for (size_t i = 1; i < reactors_.size(); ++i) {
     auto index = static_cast<reactor_index>(i);
     wanted_home_[i].store(!policy_.spread(index), std::memory_order_relaxed);

@@ -89,7 +89,7 @@ private:
   driver_policy policy_;
   driver_policy_config policy_config_;
   nanos sampled_at_{};
-  thread_usage usage_;  // of driver 0, then
+  thread_usage usage_;  // of driver 0, at its last busy sample
   std::vector<nanos> busy_sample_;
   std::vector<std::atomic<int64_t>> busy_total_;  // per reactor, written by its driver
   std::vector<std::atomic<bool>> wanted_home_;    // policy's wish, read by driver k

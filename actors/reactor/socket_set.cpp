@@ -118,7 +118,7 @@ int socket_set::wait(epoll_event* events, int room, int timeout_ms) {
 
 io_handler* socket_set::handler_of(const epoll_event& event) {
   const uint32_t index = slot_of(event);
-  if (index == none) return nullptr;
+  if (index >= wake_up) return nullptr;
   const slot& s = slots_[index];
   if (event.data.u64 != pack(owner_, s.generation, index)) return nullptr;
   if (s.direct_at != none) direct_[s.direct_at].used = true;
@@ -136,7 +136,19 @@ void socket_set::wake() {
 void socket_set::share(int driver_fd) {
   if (driver_fd == driver_fd_) return;
   while (!direct_.empty()) leave_direct(direct_.back().slot);
+  move_wake_up(driver_fd);
   driver_fd_ = driver_fd;
+}
+
+/// Nobody reads the counter, so the set that takes over reports it once: no wake-up is lost.
+void socket_set::move_wake_up(int driver_fd) {
+  if (driver_fd_ >= 0) ::epoll_ctl(driver_fd_, EPOLL_CTL_DEL, wake_fd_, nullptr);
+  epoll_event ev{};
+  ev.events = EPOLLIN | EPOLLET;
+  ev.data.u64 = pack(owner_, 0, wake_up);
+  if (driver_fd >= 0 && ::epoll_ctl(driver_fd, EPOLL_CTL_ADD, wake_fd_, &ev) == 0) ev.events = 0;
+  ev.data = whole().data;
+  ::epoll_ctl(epoll_fd_, EPOLL_CTL_MOD, wake_fd_, &ev);
 }
 
 socket_event socket_set::describe(const epoll_event& event) {

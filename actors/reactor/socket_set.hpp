@@ -65,6 +65,7 @@ public:
 
 private:
   static constexpr uint32_t none = UINT32_MAX;
+  static constexpr uint32_t wake_up = none - 1;  // in place of a slot, in the driver's set
   struct slot {
     io_handler* handler = nullptr;
     caf::resumable* owner = nullptr;
@@ -80,6 +81,7 @@ private:
   };
 
   epoll_event event_of(uint32_t index) const;
+  void move_wake_up(int driver_fd);
   void came_alone(uint32_t index);
   void make_direct(uint32_t index);
   void leave_direct(uint32_t index);

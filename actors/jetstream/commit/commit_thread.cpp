@@ -15,19 +15,19 @@ commit_thread::commit_thread(storage::journal& journal, storage::disk_reserve& r
   else on_machine_ = machine_port::current->make_thread([this] { return step(); });
 }
 
-void commit_thread::wake() {
+void commit_thread::wake(std::unique_lock<std::mutex> lock) {
+  const bool is_asleep = std::exchange(is_asleep_, false);
+  lock.unlock(); // or the thread wakes only to wait for it
   if (on_machine_) [[unlikely]]
     on_machine_->wake();
-  else there_is_work_.notify_one();
+  else if (is_asleep) there_is_work_.ring();
 }
 
 void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   std::unique_lock lock(mutex_);
   ++submitted_;
   waiting_.push_back({std::move(lane), std::move(unit)});
-  if (waiting_.size() > 1) return;
-  lock.unlock(); // or the thread wakes only to wait for it
-  wake();
+  if (waiting_.size() == 1) wake(std::move(lock));
 }
 
 void commit_thread::drain() {
@@ -37,11 +37,9 @@ void commit_thread::drain() {
 }
 
 void commit_thread::stop() {
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake();
+  std::unique_lock lock(mutex_);
+  stopping_ = true;
+  wake(std::move(lock));
   if (thread_.joinable()) thread_.join();
   if (!std::exchange(on_machine_, nullptr)) return;
   step();
@@ -51,15 +49,13 @@ void commit_thread::stop() {
 
 void commit_thread::on_no_space() {
   reserve_.on_no_space();
-  const std::lock_guard lock(mutex_);
-  wake();
+  wake(std::unique_lock(mutex_));
 }
 
 void commit_thread::on_streams_opened() {
   if (space_.taken_bytes() == 0) return;
   reserve_.grow(space_.taken_bytes());
-  const std::lock_guard lock(mutex_);
-  wake();
+  wake(std::unique_lock(mutex_));
 }
 
 bool commit_thread::await(std::vector<entry>& jobs) {
@@ -68,8 +64,11 @@ bool commit_thread::await(std::vector<entry>& jobs) {
   work_is_done_.notify_all();
   if (waiting_.empty() && !stopping_) {
     const disk_chores::time_point due = chores_.next_due();
-    if (due == disk_chores::time_point::max()) there_is_work_.wait(lock);
-    else there_is_work_.wait_until(lock, due);
+    is_asleep_ = true;
+    lock.unlock();
+    there_is_work_.wait_until(due.time_since_epoch());
+    lock.lock();
+    is_asleep_ = false;
   }
   if (waiting_.empty() && stopping_) {
     done_ = UINT64_MAX;

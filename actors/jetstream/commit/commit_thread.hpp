@@ -20,6 +20,7 @@
 
 #include "actors/jetstream/commit/disk_chores.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "actors/reactor/thread_bell.hpp"
 #include "protocol/result.hpp"
 #include "storage/group_commit.hpp"
 
@@ -66,7 +67,7 @@ private:
     commit_unit unit;
   };
 
-  void wake();
+  void wake(std::unique_lock<std::mutex> lock);
   void work();
   /// One round of `work` on a machine.
   std::chrono::nanoseconds step();
@@ -82,12 +83,12 @@ private:
   disk_chores chores_;
   std::size_t most_lanes_;
   std::vector<storage::commit_entry> group_;
+  thread_bell there_is_work_;
   std::mutex mutex_; // of what follows
-  std::condition_variable there_is_work_;
   std::vector<entry> waiting_;
   std::condition_variable work_is_done_;
   std::uint64_t submitted_ = 0, done_ = 0;
-  bool stopping_ = false;
+  bool stopping_ = false, is_asleep_ = false;
   std::thread thread_;
   std::unique_ptr<machine_thread> on_machine_; // in place of thread_
 };
