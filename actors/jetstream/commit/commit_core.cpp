@@ -7,7 +7,7 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::milliseconds log_delay{20};
+constexpr std::chrono::milliseconds log_delay{20}, gathered_log_delay{50};
 constexpr std::chrono::seconds background_sync{1}, rest_after{1}, retry_full_after{1};
 constexpr std::chrono::hours longest_sync_interval{24};
 
@@ -21,7 +21,8 @@ bool has_come(commit_core::nanos& due, commit_core::nanos now) {
 } // namespace
 
 void commit_core::touch_log(nanos now) {
-  if (log_ != nullptr) log_at_ = std::min(log_at_, now + log_delay);
+  const nanos delay = policy_.gathers_bytes > 0 ? gathered_log_delay : log_delay;
+  if (log_ != nullptr) log_at_ = std::min(log_at_, now + delay);
   rest_at_ = now + rest_after; // readers have buffers too
 }
 
@@ -39,8 +40,14 @@ void commit_core::shrink() {
   log_at_ = nanos::min();
 }
 
+bool commit_core::gathers(nanos now) const {
+  return policy_.gathers_bytes > 0 && log_at_ != nanos::max() && now < next_due()
+         && store_.totals().unwritten < taken_bytes_ + policy_.gathers_bytes;
+}
+
 std::optional<commit_unit> commit_core::take_unit(nanos now) {
   using durability = storage::stream_store::durability;
+  if (gathers(now)) return std::nullopt;
   const bool retries = has_come(retry_at_, now), syncs = has_come(sync_at_, now);
   const bool rests = has_come(rest_at_, now);
   const bool is_awaited = std::exchange(is_log_tied_, false) || !after_consumers().empty();
@@ -50,6 +57,7 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
   if (rests) store_.rest();
   commit_unit unit;
   unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
+  if (unit.messages) taken_bytes_ += unit.messages->bytes();
   const bool writes_log = has_come(log_at_, now) || is_awaited || syncs || retries;
   if (log_ != nullptr && writes_log)
     unit.consumers = log_->take_job(syncs_log ? durability::now : durability::later);
@@ -77,6 +85,7 @@ void commit_core::on_committed(const commit_unit& unit, nanos now) {
   invariant(unit.number == finished_ + 1 && unit.number <= taken_);
   finished_ = unit.number;
   if (unit.messages) {
+    taken_bytes_ -= unit.messages->bytes();
     store_.committed(*unit.messages);
     committed_ = std::max(committed_, unit.messages->last());
   }

@@ -24,6 +24,8 @@ public:
   struct policy {
     nanos sync_interval{};        // zero: before each answer
     bool answers_at_once = false; // persist_mode async
+    /// Fewer staged bytes wait for the write of the consumer log. For files that no answer awaits.
+    std::uint64_t gathers_bytes = 0;
   };
 
   /// `log` is nullptr for a stream in memory.
@@ -66,6 +68,7 @@ public:
   nanos next_due() const;
 
 private:
+  bool gathers(nanos now) const;
   void release(held_answers answers);
 
   storage::stream_store& store_;
@@ -76,6 +79,7 @@ private:
   bool is_log_full_ = false;
   stream_seq committed_;
   std::uint64_t taken_ = 0, finished_ = 0, synced_ = 0;
+  std::uint64_t taken_bytes_ = 0; // of messages, in unfinished units
   bool is_log_tied_ = false;
   nanos log_at_ = nanos::max(), sync_at_ = nanos::max(), rest_at_ = nanos::max(),
         retry_at_ = nanos::max();

@@ -79,6 +79,12 @@ stream_replica::~stream_replica() {
 
 // The files.
 
+commit_core::policy stream_replica::commit_policy() const {
+  // Gathered bytes count as backlog, and must neither hold publishers back nor refuse them.
+  const auto gathered = std::min<std::uint64_t>(64 << 10, s_.setup.tools->most_waiting_bytes / 8);
+  return {std::chrono::seconds{1}, false, member_.has_log() ? gathered : 0};
+}
+
 void stream_replica::use_files(const role_files& files) {
   invariant(files.log != nullptr && !files_);
   log_ = files.log;

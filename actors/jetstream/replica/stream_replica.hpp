@@ -34,8 +34,9 @@ public:
   stream_replica(const stream_replica&) = delete;
   stream_replica& operator=(const stream_replica&) = delete;
 
-  /// The files are synced so often while they change; until then the node's log has the changes.
-  commit_core::policy commit_policy() const override { return {std::chrono::seconds{1}}; }
+  /// The files are written in batches and synced each second; until then the node's log has the
+  /// changes.
+  commit_core::policy commit_policy() const override;
   bool logs_consumers() const override { return true; }
   void use_files(const role_files& files) override;
   bool has_files() const override { return files_.has_value(); }
