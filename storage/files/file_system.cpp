@@ -12,6 +12,12 @@ std::string folder_of(const std::string& path) {
 
 } // namespace
 
+result<void> file::append_durably(std::span<const iovec> pieces, uint64_t offset) {
+  if (auto done = write_at(pieces, offset); !done) return done;
+  const auto synced = sync_data();
+  return synced ? synced : error{errc::io_failed, synced.error().context};
+}
+
 uint64_t file_number(std::string_view name, std::string_view suffix) {
   if (!name.ends_with(suffix) || name.starts_with('0')) return 0;
   name.remove_suffix(suffix.size());

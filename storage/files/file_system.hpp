@@ -41,6 +41,10 @@ public:
   virtual result<void> write_at(std::span<const iovec> pieces, uint64_t offset) = 0;
   /// What was written before survives a power cut, and so does the file's size.
   virtual result<void> sync_data() = 0;
+  /// `write_at` and `sync_data`, for bytes that are seldom read. At least `page_bytes` of zeros
+  /// must follow them in the file. A failed sync is `io_failed`.
+  virtual result<void> append_durably(std::span<const iovec> pieces, uint64_t offset);
+  static constexpr size_t page_bytes = 4096;
   /// Makes sure that this part of the file has its space on the disk. The file may grow by zeros.
   virtual result<void> allocate(uint64_t offset, uint64_t size) = 0;
   virtual result<void> truncate(uint64_t size) = 0;

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "protocol/system_error.hpp"
+#include "storage/files/direct_tail.hpp"
 #include "storage/files/sync_meter.hpp"
 
 namespace troupe::storage {
@@ -63,6 +64,23 @@ struct descriptor {
   int fd;
 };
 
+/// The disk gets each such part of a file as soon as it is written, while the next one is copied.
+constexpr uint64_t write_back_bytes = 256 << 10;
+
+/// Writes the front of `pieces`, at most `most` bytes.
+ssize_t write_front(int fd, std::span<iovec> pieces, uint64_t offset, size_t most) {
+  size_t count = 0, bytes = 0;
+  while (count < std::min<size_t>(pieces.size(), IOV_MAX) && bytes < most)
+    bytes += pieces[count++].iov_len;
+  const size_t beyond = bytes - std::min(bytes, most);
+  pieces[count - 1].iov_len -= beyond;
+  const ssize_t written = uninterrupted([&] {
+    return ::pwritev(fd, pieces.data(), static_cast<int>(count), static_cast<off_t>(offset));
+  });
+  pieces[count - 1].iov_len += beyond;
+  return written;
+}
+
 class posix_file final : public file {
 public:
   posix_file(int fd, std::string path, std::shared_ptr<blind_reads> blind)
@@ -81,14 +99,18 @@ public:
   }
 
   result<void> write_at(std::span<const iovec> pieces, uint64_t offset) override {
+    if (direct_) direct_->on_write(offset);
     std::vector<iovec> rest(pieces.begin(), pieces.end());
     for (size_t first = 0; first < rest.size();) {
-      const int count = static_cast<int>(std::min<size_t>(rest.size() - first, IOV_MAX));
-      const ssize_t n = uninterrupted(
-          [&] { return ::pwritev(own_.fd, &rest[first], count, static_cast<off_t>(offset)); });
+      const ssize_t n = write_front(own_.fd, std::span{rest}.subspan(first), offset,
+                                    write_back_bytes - offset % write_back_bytes);
       if (n < 0) return failure("writing", path_);
       on_change(offset, offset + static_cast<uint64_t>(n));
       offset += static_cast<uint64_t>(n);
+      // It does not wait, and so leaves an error of the disk to the next sync.
+      if (n > 0 && offset % write_back_bytes == 0)
+        ::sync_file_range(own_.fd, static_cast<off_t>(offset - write_back_bytes), write_back_bytes,
+                          SYNC_FILE_RANGE_WRITE);
       auto left = static_cast<size_t>(n);
       while (first < rest.size() && left >= rest[first].iov_len)
         left -= rest[first++].iov_len;
@@ -102,8 +124,24 @@ public:
 
   result<void> sync_data() override {
     const timed_sync timed;
-    if (uninterrupted([&] { return ::fdatasync(own_.fd); }) != 0) return failure("syncing", path_);
-    return {};
+    return flush();
+  }
+
+  result<void> append_durably(std::span<const iovec> pieces, uint64_t offset) override {
+    size_t bytes = 0;
+    for (const iovec& piece : pieces)
+      bytes += piece.iov_len;
+    if (!direct_) direct_ = std::make_unique<direct_tail>(*this, path_);
+    // Each change between the two ways costs a read or the eviction of cached pages.
+    constexpr unsigned many_in_a_row = 8;
+    small_appends_ = bytes <= direct_tail::most_bytes ? small_appends_ + 1 : 0;
+    if (small_appends_ < many_in_a_row || !direct_->is_usable())
+      return file::append_durably(pieces, offset);
+    const timed_sync timed;
+    if (direct_->append(pieces, offset)) on_change(offset, offset + bytes);
+    else if (auto done = write_at(pieces, offset); !done) return done;
+    const auto synced = flush();
+    return synced ? synced : error{errc::io_failed, synced.error().context};
   }
 
   result<void> allocate(uint64_t offset, uint64_t size) override {
@@ -117,6 +155,7 @@ public:
   }
 
   result<void> truncate(uint64_t size) override {
+    direct_ = nullptr;
     if (uninterrupted([&] { return ::ftruncate(own_.fd, static_cast<off_t>(size)); }) != 0)
       return failure("truncating", path_);
     on_change(size, UINT64_MAX);
@@ -134,6 +173,11 @@ public:
   }
 
 private:
+  result<void> flush() {
+    if (uninterrupted([&] { return ::fdatasync(own_.fd); }) != 0) return failure("syncing", path_);
+    return {};
+  }
+
   read_cache::file_id id() {
     std::call_once(has_id_, [this] {
       struct stat about {};
@@ -186,6 +230,8 @@ private:
   descriptor own_;
   std::string path_;
   std::shared_ptr<blind_reads> blind_;
+  std::unique_ptr<direct_tail> direct_;
+  uint64_t small_appends_ = 0;
   std::atomic<bool> never_waits_{false};
   std::once_flag has_id_;
   read_cache::file_id id_;

@@ -42,10 +42,11 @@ result<void> log_part::allocate(file_system& files, uint64_t size) {
 }
 
 /// The sync of a block that was written before changes no metadata.
-result<void> log_part::write_zeros_ahead() {
-  const uint64_t from = std::max(zeroed, end);
-  if (from >= end + log_zeros_bytes / 8 || from >= allocated) return {};
-  const std::string_view zeros = log_zeros(allocated - from);
+result<void> log_part::write_zeros_behind(uint64_t frame_end) {
+  const uint64_t from = std::max(zeroed, frame_end);
+  if (from >= frame_end + log_zeros_bytes / 8 || from >= allocated) return {};
+  const std::string_view zeros =
+      log_zeros(std::min(allocated - from, log_zeros_bytes - from % file::page_bytes));
   zeroed = from + zeros.size();
   const auto done = write_part(*handle, from, zeros);
   return is_no_space(done) ? result<void>{} : done;
@@ -54,14 +55,18 @@ result<void> log_part::write_zeros_ahead() {
 result<void> log_part::append(std::span<const iovec> pieces, uint64_t bytes) {
   if (synced_size < end + bytes + log_format::sector_bytes)
     if (auto done = sync(); !done) return done;
-  if (auto done = handle->write_at(pieces, end); !done) {
+  if (bytes <= log_zeros_bytes / 8)
+    if (auto done = write_zeros_behind(end + bytes); !done) return done;
+  const bool is_one_call = end + bytes + file::page_bytes <= allocated;
+  if (auto done = is_one_call ? handle->append_durably(pieces, end) : handle->write_at(pieces, end);
+      !done) {
     is_spoiled = true;
     return done;
   }
   end += bytes;
-  if (bytes <= log_zeros_bytes / 8)
-    if (auto done = write_zeros_ahead(); !done) return done;
-  return sync();
+  if (!is_one_call) return sync();
+  synced_size = allocated;
+  return {};
 }
 
 result<void> log_part::cut() {

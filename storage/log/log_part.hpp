@@ -40,7 +40,7 @@ struct log_part {
 
 private:
   result<void> sync();
-  result<void> write_zeros_ahead();
+  result<void> write_zeros_behind(uint64_t frame_end);
 };
 
 } // namespace troupe::storage

@@ -1,0 +1,46 @@
+// Appends small writes past the page cache, which shortens their sync. It writes whole pages, as
+// the cache would, and so keeps a copy of the last one.
+//
+// One thread at a time, which may wait for the disk.
+#pragma once
+
+#include <sys/uio.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "storage/files/file_system.hpp"
+
+namespace troupe::storage {
+
+class direct_tail {
+public:
+  /// Larger writes are faster through the cache, which writes while it copies.
+  static constexpr size_t most_bytes = 8 * file::page_bytes;
+
+  /// `cached` is the same file, and outlives this.
+  direct_tail(file& cached, const std::string& path);
+  ~direct_tail();
+  direct_tail(const direct_tail&) = delete;
+  direct_tail& operator=(const direct_tail&) = delete;
+
+  /// False: the file system has no direct writes.
+  bool is_usable() const { return fd_ >= 0; }
+  /// Overwrites the rest of the last page with zeros. False: write it through the cache, which also
+  /// tells the error.
+  bool append(std::span<const iovec> pieces, uint64_t offset);
+  /// Another write has begun there.
+  void on_write(uint64_t offset) {
+    if (offset < end_) end_ = 0;
+  }
+
+private:
+  alignas(file::page_bytes) char pages_[most_bytes + file::page_bytes]{};
+  file& cached_;
+  int fd_;
+  uint64_t end_ = 0; // `pages_` begins with the part of a page that ends here
+};
+
+} // namespace troupe::storage
