@@ -60,10 +60,12 @@ bool is_pinned_stream(const stream_config& config); // in jetstream/pinned_optio
 bool is_pinned_consumer(const consumer_config& config);
 inline constexpr level_feature pinned_options{2, "metadata troupe.pinned", is_pinned_stream,
                                               is_pinned_consumer};
+bool is_lazy_stream(const stream_config& config); // in jetstream/asset_options.cpp; O(log keys)
+inline constexpr level_feature lazy_syncs{2, "metadata troupe.sync", is_lazy_stream};
 inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,     copied_ids,
-    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,    pinned_options,
-    held_publishes,    private_transfers, migrated_jobs,        addressed_redrive};
+    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,      copied_ids,
+    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,     pinned_options,
+    held_publishes,    private_transfers, migrated_jobs,        addressed_redrive, lazy_syncs};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

@@ -131,6 +131,7 @@ append_request follower_progress::next_append(const member_context& context,
   append.wants_answer = facts.round > sent_round_ || silent_beats_ > 0;
   append.is_oldest = append.previous == log.tail().before();
   append.is_established = facts.is_established;
+  append.is_lazy = log.is_lazy();
   if (is_in_doubt_)
     append.doubt = {start_, doubt_ends_at_, log.history().newest_since(), log.members()};
   return append;

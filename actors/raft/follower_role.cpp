@@ -71,6 +71,7 @@ void follower_role::on_append(append_request append, core_time now) {
     owes_answer_ = true;
     return;
   }
+  log.set_lazy(append.is_lazy && context_.may_be_lazy());
   if (declined_) log.commit_through(std::min({append.commit, matched_, log.last().index}));
   if (!matches(append.previous)) return refuse(append);
   // No leader sends so much beyond an ack; the next append finds the gap.

@@ -111,7 +111,16 @@ bool group_member::send(const addressed_message& what) {
 
 void group_member::write(storage::log_write what) {
   what.group = group_;
-  log_->write(std::move(what), [path = return_path_](const result<void>& outcome) {
+  std::function<void()> synced;
+  if (what.is_lazy)
+    synced = [path = return_path_] {
+      path->courier([path] {
+        if (path->member == nullptr) return;
+        path->member->core_.on_synced();
+        path->member->wake_();
+      });
+    };
+  auto done = [path = return_path_](const result<void>& outcome) {
     path->courier([path, outcome] {
       group_member* member = path->member;
       if (member == nullptr) return;
@@ -119,7 +128,8 @@ void group_member::write(storage::log_write what) {
       else member->fail(outcome.error().context);
       member->wake_();
     });
-  });
+  };
+  log_->write(std::move(what), std::move(done), std::move(synced));
 }
 
 void group_member::read(const read_order& order) {

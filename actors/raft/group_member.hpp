@@ -82,8 +82,10 @@ public:
   log_position last() const { return core_.log().last(); }
   log_index committed() const { return core_.log().committed(); }
   log_position last_committed() const { return core_.log().tail().position(committed()); }
-  /// Committed, and durable in this node's log: so far the owner may write its files.
+  /// Committed, and in this node's log.
   log_index writable() const { return core_.log().writable(); }
+  /// And synced there: so far the owner may write its files. Only lazy groups differ.
+  log_index storable() const { return core_.log().storable(); }
   const membership& members() const { return core_.log().members(); }
   bool is_in_doubt() const { return core_.log().is_in_doubt(); }
   /// The entry that ended the last doubt.
@@ -150,6 +152,8 @@ public:
   bool hand_over(node_id to);
   /// Before `advance`. It campaigns later than the others, and tells its leader.
   void set_reluctance(reluctance now) { core_.set_reluctance(now); }
+  /// Before `advance`. While it leads and all voters follow, commands count once they are written.
+  void want_lazy(bool is_wanted) { core_.want_lazy(is_wanted && level() >= lazy_syncs.since); }
 
   /// The nodes that may have a replica; empty: any. While it is in doubt it ignores all others, and
   /// its vote counts only beside theirs. A replica that goes by former members could otherwise win

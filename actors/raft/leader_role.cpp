@@ -131,6 +131,12 @@ bool leader_role::is_idle() const {
          && (wanted_.empty() || wanted_ == context_.log.members().voters);
 }
 
+bool leader_role::do_all_voters_follow() const {
+  return std::ranges::all_of(followers_, [this](const follower_progress& follower) {
+    return follower.is_following(context_) || !context_.log.members().is_voter(follower.node());
+  });
+}
+
 bool leader_role::is_resting() const {
   return is_idle() && std::ranges::all_of(followers_, [this](const follower_progress& follower) {
            return follower.is_resting() || !context_.is_up(follower.node());

@@ -44,6 +44,8 @@ storage::stored_group log_writer::load(group_id group) {
       kept.callbacks.push_back(std::move(taken_.callbacks[i]));
     }
     taken_ = std::move(kept);
+    if (!log_->is_synced()) (void)watched([&] { return log_->sync(); });
+    announce_sync();
     stored = log_->load(group);
   });
   return stored;
@@ -55,11 +57,11 @@ std::vector<group_id> log_writer::groups() {
   return all;
 }
 
-void log_writer::write(storage::log_write what, write_callback done) {
+void log_writer::write(storage::log_write what, write_callback done, std::function<void()> synced) {
   std::unique_lock lock{mutex_};
   if (is_stopped_) return;
   submitted_.writes.push_back(std::move(what));
-  submitted_.callbacks.push_back(std::move(done));
+  submitted_.callbacks.push_back({std::move(done), std::move(synced)});
   schedule(std::move(lock));
 }
 
@@ -102,6 +104,7 @@ void log_writer::stop() {
   commit_here([&] {
     (void)watched([&] { return log_->confirm(); });
     taken_ = {};
+    after_sync_.clear();
   });
   reads_.stop();
   commits_.stop();
@@ -125,6 +128,7 @@ void log_writer::run_round() {
   if (std::exchange(is_tick_due_, false) && !is_stopped_) {
     lock.unlock();
     (void)watched([&] { return log_->tick(steady_now()); });
+    announce_sync();
     lock.lock();
   }
   is_scheduled_ = false;
@@ -160,9 +164,12 @@ void log_writer::commit_waiting() {
       most = count / 2; // fewer may fit
       continue;
     }
-    for (const write_callback& done : std::span{taken_.callbacks}.subspan(finished, count))
-      if (done) done(how);
-    finished += count;
+    for (const std::size_t end = finished + count; finished < end; ++finished) {
+      write_calls& calls = taken_.callbacks[finished];
+      if (calls.done) calls.done(how);
+      if (calls.synced && how) after_sync_[taken_.writes[finished].group] = std::move(calls.synced);
+    }
+    announce_sync();
   }
   const auto count = static_cast<std::ptrdiff_t>(finished);
   taken_.writes.erase(taken_.writes.begin(), taken_.writes.begin() + count);
@@ -170,6 +177,12 @@ void log_writer::commit_waiting() {
   const std::lock_guard lock{mutex_};
   lacks_room_ = !taken_.writes.empty();
   if (!lacks_room_) busy_since_.reset();
+}
+
+void log_writer::announce_sync() {
+  if (after_sync_.empty() || !log_->is_synced()) return;
+  for (const auto& [group, synced] : std::exchange(after_sync_, {}))
+    synced();
 }
 
 result<void> log_writer::watched(const std::function<result<void>()>& work) {

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -41,7 +42,10 @@ public:
   std::vector<group_id> groups();
   std::uint64_t frames() const { return log_->frames(); }
   /// `done` may be empty. On a full disk a write waits for room; an error is final for the log.
-  void write(storage::log_write what, std::function<void(const result<void>&)> done);
+  /// `synced` follows a lazy write, at a moment when all that are `done` are durable. Of a group's
+  /// writes since the last sync only the newest one's is called.
+  void write(storage::log_write what, std::function<void(const result<void>&)> done,
+             std::function<void()> synced = {});
   /// Durable entries from `from` on: at least one, and no more once they have `most_bytes`.
   /// `not_found`: the log has dropped them.
   void read(group_id group, log_index from, std::size_t most_bytes,
@@ -54,9 +58,13 @@ public:
 
 private:
   using write_callback = std::function<void(const result<void>&)>;
+  struct write_calls {
+    write_callback done;
+    std::function<void()> synced;
+  };
   struct write_queue {
     std::vector<storage::log_write> writes;
-    std::vector<write_callback> callbacks; // one for each write
+    std::vector<write_calls> callbacks; // one for each write
   };
 
   void schedule(std::unique_lock<std::mutex> lock);
@@ -65,12 +73,14 @@ private:
   void commit_here(const std::function<void()>& then);
   // Under `commit_mutex_`:
   void commit_waiting();
+  void announce_sync();
   /// Runs disk work unless the log has failed, and keeps the health up to date.
   result<void> watched(const std::function<result<void>()>& work);
 
   const std::unique_ptr<storage::node_log> log_;
   std::mutex commit_mutex_; // of `log_` but for reads, and of `taken_`; before `mutex_`
   write_queue taken_;       // between commits: the writes that wait for room
+  std::map<group_id, std::function<void()>> after_sync_; // under `commit_mutex_` too
 
   mutable std::mutex mutex_; // of what follows; never held during disk work
   write_queue submitted_;

@@ -74,6 +74,8 @@ struct member_context {
   void send(node_id to, Body body) {
     effects.messages.push_back(address(to, std::move(body)));
   }
+  /// A member that is about to stop syncs, so that its next start is sound.
+  bool may_be_lazy() const { return has_log && reluctant <= reluctance::slow_disk; }
   /// Calls `visit` for each voter and learner but this one.
   template <class Visit>
   void for_others(const Visit& visit) const {

@@ -21,6 +21,7 @@ membership members_in(const log_entry& entry) {
 member_log::member_log(const storage::stored_group& stored, storage::checkpoint_record first,
                        const safety_rules& rules)
     : rules_(rules), vote_(stored.vote), checkpoint_(stored.checkpoint.value_or(std::move(first))) {
+  if (is_lazy() && rules_.doubts_lazy_log) checkpoint_.is_in_doubt = true;
   committed_ = checkpoint_.at.index;
   history_.start_with(committed_, checkpoint_.members);
   if (stored.checkpoint) load_entries(stored);
@@ -64,6 +65,7 @@ void member_log::drop_entries(log_position at) {
 
 void member_log::lower_durable(log_index index) {
   durable_ = std::min(durable_, index);
+  if (synced_) synced_ = std::min(*synced_, index);
   if (!rules_.cuts_pending_writes) return;
   for (pending_write& write : pending_)
     write.last = std::min(write.last, index);
@@ -87,6 +89,7 @@ void member_log::append(log_entry entry) {
   storage::log_write& write = open_write();
   if (write.entries.empty()) write.term_before = last().term;
   write.entries.push_back(entry);
+  if (entry.kind != entry_kind::command) write.is_lazy = false;
   const std::uint64_t size = body_size(entry);
   tail_.append(std::move(entry), size);
 }
@@ -100,6 +103,12 @@ void member_log::cut_after(log_index index) {
   tail_.cut_after(index);
   lower_durable(index);
   ++cuts_;
+}
+
+void member_log::set_lazy(bool is_lazy) {
+  if (std::exchange(checkpoint_.is_lazy, is_lazy) == is_lazy) return;
+  write_checkpoint();
+  open_write().is_lazy = false;
 }
 
 void member_log::commit_through(log_index index) {
@@ -181,14 +190,16 @@ void member_log::forget_through(log_index index) {
 }
 
 storage::log_write& member_log::open_write() {
-  if (!is_write_open_) untaken_.emplace_back();
+  if (!is_write_open_) untaken_.emplace_back().is_lazy = is_lazy();
   is_write_open_ = true;
   return untaken_.back();
 }
 
 void member_log::close_write() {
-  if (is_write_open_) pending_.push_back({last().index, promises_made_});
-  is_write_open_ = false;
+  if (!std::exchange(is_write_open_, false)) return;
+  storage::log_write& write = untaken_.back();
+  if (!has_kept_promises() || write.newest_members || write.forgets_entries) write.is_lazy = false;
+  pending_.push_back({last().index, promises_made_, write.is_lazy});
 }
 
 std::vector<storage::log_write> member_log::take_writes() {
@@ -198,6 +209,8 @@ std::vector<storage::log_write> member_log::take_writes() {
 
 void member_log::on_written() {
   invariant(!pending_.empty());
+  if (!pending_.front().is_lazy) on_synced();
+  else if (!synced_) synced_ = durable_;
   durable_ = std::max(durable_, std::min(pending_.front().last, last().index));
   promises_kept_ = pending_.front().promises;
   pending_.erase(pending_.begin());

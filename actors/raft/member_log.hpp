@@ -30,6 +30,9 @@ public:
   log_index committed() const { return committed_; }
   log_index durable() const { return durable_; }
   log_index writable() const { return std::min(committed_, durable_); }
+  /// `durable` and `writable` count lazy writes; this is the part of `writable` that is synced.
+  log_index storable() const { return std::min(writable(), synced_.value_or(durable_)); }
+  bool is_lazy() const { return checkpoint_.is_lazy; }
   bool is_in_doubt() const { return checkpoint_.is_in_doubt; }
   /// The newest. The log of a member in doubt may end before changes that it once knew, so that
   /// member goes by what a leader has told it.
@@ -50,6 +53,8 @@ public:
   void set_checkpoint(log_position at, std::string state, bool forgets);
   void begin_receiving();
   void set_stand_in(bool stands_in);
+  /// Commands and plain checkpoints need no sync from now on. A start in that state is in doubt.
+  void set_lazy(bool is_lazy);
   /// False: `at` lies before the checkpoint, or contradicts a committed entry.
   bool install(log_position at, membership members, std::string state);
 
@@ -59,8 +64,10 @@ public:
 
   /// Without their group's id.
   std::vector<storage::log_write> take_writes();
-  /// The oldest write that was taken is durable.
+  /// The oldest write that was taken is durable, or written if it is lazy.
   void on_written();
+  /// All writes that have finished are durable.
+  void on_synced() { synced_.reset(); }
   /// A promise is a write that messages wait for: the first checkpoint, a vote, a transfer's start
   /// and end. Both counts only grow.
   std::uint64_t promises_made() const { return promises_made_; }
@@ -75,6 +82,7 @@ private:
   struct pending_write {
     log_index last{}; // lowered when entries are replaced
     std::uint64_t promises = 0;
+    bool is_lazy = false;
   };
 
   void load_entries(const storage::stored_group& stored);
@@ -93,6 +101,7 @@ private:
   std::optional<membership> told_;
   term_number told_in_{}; // beyond all terms if the owner has told them
   log_index committed_{}, durable_{};
+  std::optional<log_index> synced_; // nothing: `durable_`
   std::uint64_t cuts_ = 0, promises_made_ = 0, promises_kept_ = 0;
   std::vector<storage::log_write> untaken_;
   bool is_write_open_ = false;         // the last of `untaken_` takes more

@@ -223,6 +223,16 @@ void raft_core::choose_role(core_time now) {
   leader_ = std::make_unique<leader_role>(context_, round_);
 }
 
+// While a voter is missing, the doubt after a crash of another one would stop the group.
+void raft_core::choose_syncs() {
+  const bool is_lazy = context_.may_be_lazy()
+                       && (leader_ ? wants_lazy_ && leader_->do_all_voters_follow()
+                                   : log().is_lazy() && has_leader());
+  if (is_lazy == log().is_lazy()) return;
+  context_.log.set_lazy(is_lazy);
+  if (leader_) leader_->beat_now();
+}
+
 void raft_core::take_writes() {
   for (storage::log_write& write : context_.log.take_writes()) {
     if (context_.has_log) context_.effects.writes.push_back(std::move(write));
@@ -263,6 +273,7 @@ core_effects raft_core::flush(core_time now) {
   if (is_stopped_) return {};
   beat(now);
   choose_role(now);
+  choose_syncs();
   if (leader_) {
     // Without a log an entry is durable at once, and its commit may allow the next.
     for (log_index last{}; std::exchange(last, log().last().index) != log().last().index;) {

@@ -43,6 +43,7 @@ public:
   bool on_piece(node_id from) { return follower_ && leader() == from && follower_->on_piece(); }
   /// The oldest write is durable.
   void on_written() { context_.log.on_written(); }
+  void on_synced() { context_.log.on_synced(); }
   /// Without entries if the read has failed. False: the log has lost what the member needs.
   bool on_read(const read_order& order, std::vector<log_entry> entries);
   /// The port has dropped a message of the last `flush`.
@@ -98,6 +99,7 @@ public:
   bool hand_over(node_id to, core_time now) { return leader_ && leader_->hand_over(to, now); }
 
   void set_reluctance(reluctance now) { context_.reluctant = now; }
+  void want_lazy(bool is_wanted) { wants_lazy_ = is_wanted; }
   void set_admission(std::function<bool(std::string_view)> admits) {
     context_.admits = std::move(admits);
   }
@@ -151,6 +153,7 @@ private:
   core_time beat_due() const;
   void beat(core_time now);
   void choose_role(core_time now);
+  void choose_syncs();
   void take_writes();
   void pass_own_entries();
   void release_entries();
@@ -168,7 +171,7 @@ private:
   core_time next_beat_;
   std::uint64_t round_ = 0, confirmed_round_ = 0;
   std::uint64_t receiving_promise_ = 0;
-  bool has_caught_up_ = false, is_behind_ = false, is_stopped_ = false;
+  bool has_caught_up_ = false, is_behind_ = false, is_stopped_ = false, wants_lazy_ = false;
 };
 
 } // namespace troupe::raft

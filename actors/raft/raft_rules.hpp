@@ -27,6 +27,7 @@ struct safety_rules {
   bool doubts_own_members = true; // a member in doubt goes by those that a leader told it
   bool asks_learners = true;      // where "all voters" make the quorum
   bool asks_holders = true;       // there too: the nodes that a member in doubt names
+  bool doubts_lazy_log = true;    // at a start
   bool install_keeps_entries = true;
   bool demotes_pair_by_ack = true;
   bool prefers_sound_log = true; // to one of equal length in doubt

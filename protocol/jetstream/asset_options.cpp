@@ -6,6 +6,7 @@
 
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/refusal.hpp"
+#include "protocol/release.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
 
@@ -80,6 +81,11 @@ std::string_view take_order(std::string_view value, const consumer_config& confi
   return {};
 }
 
+std::string_view check_sync_option(std::string_view value, const stream_config& config) {
+  if (value != "lazy") return "must be `lazy`; leave it out for a sync before each PubAck";
+  return config.storage == storage_type::memory ? "is not for a stream in memory" : "";
+}
+
 std::optional<std::string> first_malformed(const std::vector<ignored_option>& all) {
   const auto found = std::ranges::find(all, false, &ignored_option::is_unknown);
   if (found == all.end()) return std::nullopt;
@@ -119,6 +125,7 @@ stream_options options_of(const stream_config& config) {
   out.ignored = read_options(
       config.metadata,
       [&](std::string_view key, std::string_view value) -> std::optional<std::string_view> {
+        if (key == sync_key) return check_sync_option(value, config);
         if (key != linearizable_key) return std::nullopt;
         return take_switch(value, config.mirror ? "is not for a mirror, which may lag" : "",
                            out.linearizable);
@@ -151,6 +158,12 @@ bool is_linearizable(const stream_config& config) {
   static const std::string key{linearizable_key};
   const auto found = config.metadata.find(key);
   return found != config.metadata.end() && found->second == "true" && !config.mirror;
+}
+
+bool is_lazy_stream(const stream_config& config) {
+  static const std::string key{sync_key};
+  const auto found = config.metadata.find(key);
+  return found != config.metadata.end() && check_sync_option(found->second, config).empty();
 }
 
 bool stores_subject(const stream_config& stream, std::string_view subject) {

@@ -12,6 +12,9 @@
 namespace troupe::raft {
 namespace {
 
+/// Added to the kind of an append.
+constexpr std::uint8_t lazy_append_bit = 0x80;
+
 template <class T, class Plain>
 concept field_of = std::same_as<std::remove_const_t<T>, Plain>;
 
@@ -195,8 +198,10 @@ bool read_message_body(message_reader& reader, std::size_t kind, raft_message& m
 std::vector<std::string_view> encode_message(const raft_message& message, std::string& head) {
   head.clear();
   message_writer writer{head};
-  writer(static_cast<std::uint8_t>(message.body.index()), message.term, message.sender,
-         message.is_in_doubt);
+  auto kind = static_cast<std::uint8_t>(message.body.index());
+  const auto* append = std::get_if<append_request>(&message.body);
+  if (append != nullptr && append->is_lazy) kind |= lazy_append_bit;
+  writer(kind, message.term, message.sender, message.is_in_doubt);
   std::visit(writer, message.body);
   writer.parts.front() = head;
   return std::move(writer.parts);
@@ -207,9 +212,13 @@ std::optional<raft_message> decode_message(std::string_view bytes) {
   raft_message message;
   std::uint8_t kind = 0;
   reader(kind, message.term, message.sender, message.is_in_doubt);
-  if (!read_message_body(reader, kind, message) || message.sender == incarnation{}
+  if (!read_message_body(reader, kind % lazy_append_bit, message) || message.sender == incarnation{}
       || !complete_message(message))
     return std::nullopt;
+  if (kind < lazy_append_bit) return message;
+  auto* append = std::get_if<append_request>(&message.body);
+  if (append == nullptr) return std::nullopt;
+  append->is_lazy = true;
   return message;
 }
 

@@ -21,7 +21,7 @@ constexpr uint16_t known_format = 1;
 /// The last byte of a frame and of its head, so that a write that broke off shows.
 constexpr char end_mark = '\xff';
 constexpr size_t least_shared_bytes = 2048;
-constexpr uint8_t doubt_flag = 1, receiving_flag = 2, stand_in_flag = 4;
+constexpr uint8_t doubt_flag = 1, receiving_flag = 2, stand_in_flag = 4, lazy_flag = 8;
 
 /// Two sums in one, so that a body need not follow its head in memory.
 uint32_t sum_of(std::string_view head, std::string_view body) {
@@ -197,7 +197,7 @@ record record_of(raft::group_id group, const checkpoint_record& checkpoint) {
              value(checkpoint.sound_since)};
   one.detail = (checkpoint.is_in_doubt ? doubt_flag : 0)
                | (checkpoint.is_receiving ? receiving_flag : 0)
-               | (checkpoint.stands_in ? stand_in_flag : 0);
+               | (checkpoint.stands_in ? stand_in_flag : 0) | (checkpoint.is_lazy ? lazy_flag : 0);
   std::string body;
   put_members(body, checkpoint.members);
   format::put_sized(body, checkpoint.state);
@@ -225,6 +225,7 @@ std::optional<checkpoint_record> checkpoint_of(const record& from) {
   checkpoint.is_in_doubt = (from.detail & doubt_flag) != 0;
   checkpoint.is_receiving = (from.detail & receiving_flag) != 0;
   checkpoint.stands_in = (from.detail & stand_in_flag) != 0;
+  checkpoint.is_lazy = (from.detail & lazy_flag) != 0;
   checkpoint.members = take_members(in);
   checkpoint.state = in.sized();
   if (!in.ok()) return std::nullopt;
@@ -259,6 +260,7 @@ std::optional<frame_head> decode_frame_head(std::string_view bytes) {
     *field = in.fixed<uint64_t>();
   head.record_bytes = in.fixed<uint32_t>();
   head.zero_sectors = in.fixed<uint32_t>();
+  head.unsynced_bytes = in.fixed<uint32_t>();
   return head;
 }
 
@@ -352,6 +354,7 @@ std::vector<iovec> frame_builder::finish(frame_head head) {
     put(&bytes_[std::exchange(at, at + 8)], field);
   put(&bytes_[48], static_cast<uint32_t>(end_ - frame_head_bytes));
   put(&bytes_[52], count_zero_sectors(pieces));
+  put(&bytes_[56], head.unsynced_bytes);
   put(&bytes_[4], crc32c(own.substr(8, frame_head_bytes - 8)));
   return pieces;
 }

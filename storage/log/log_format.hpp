@@ -89,6 +89,7 @@ struct frame_head {
   uint64_t oldest_part = 0, oldest_frame = 0;
   uint64_t key_id = 0; // 0: not encrypted
   uint32_t record_bytes = 0, zero_sectors = 0;
+  uint32_t unsynced_bytes = 0; // of the lazy frames right before it
 
   uint64_t frame_bytes() const;
 };

@@ -18,6 +18,7 @@ std::string_view log_zeros(size_t size) {
 result<void> log_part::sync() {
   if (auto done = handle->sync_data(); !done) return error{errc::io_failed, done.error().context};
   synced_size = allocated;
+  unsynced = 0;
   return {};
 }
 
@@ -52,20 +53,21 @@ result<void> log_part::write_zeros_behind(uint64_t frame_end) {
   return is_no_space(done) ? result<void>{} : done;
 }
 
-result<void> log_part::append(std::span<const iovec> pieces, uint64_t bytes) {
+result<void> log_part::append(std::span<const iovec> pieces, uint64_t bytes, bool is_lazy) {
   if (synced_size < end + bytes + log_format::sector_bytes)
     if (auto done = sync(); !done) return done;
-  if (bytes <= log_zeros_bytes / 8)
+  if (!is_lazy && bytes <= log_zeros_bytes / 8)
     if (auto done = write_zeros_behind(end + bytes); !done) return done;
-  const bool is_one_call = end + bytes + file::page_bytes <= allocated;
+  const bool is_one_call = !is_lazy && unsynced == 0 && end + bytes + file::page_bytes <= allocated;
   if (auto done = is_one_call ? handle->append_durably(pieces, end) : handle->write_at(pieces, end);
       !done) {
     is_spoiled = true;
     return done;
   }
   end += bytes;
-  if (!is_one_call) return sync();
-  synced_size = allocated;
+  if (is_lazy) unsynced += bytes;
+  else if (is_one_call) synced_size = allocated;
+  else return sync();
   return {};
 }
 

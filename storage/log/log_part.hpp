@@ -25,13 +25,15 @@ struct log_part {
   uint64_t first_frame = 0;                // the number that its first frame has, or would have had
   uint64_t end = log_format::sector_bytes; // of its frames
   uint64_t allocated = 0, synced_size = 0, zeroed = 0;
+  uint64_t unsynced = 0;   // bytes of lazy frames before `end`
   bool is_spoiled = false; // the rest of an unfinished frame may follow `end`
 
   bool has_frames() const { return end > log_format::sector_bytes; }
   /// Makes the file so long, unless it is.
   result<void> allocate(file_system& files, uint64_t size);
-  /// Writes a frame into allocated space and syncs it.
-  result<void> append(std::span<const iovec> pieces, uint64_t bytes);
+  /// Writes a frame into allocated space and syncs it, unless it is lazy.
+  result<void> append(std::span<const iovec> pieces, uint64_t bytes, bool is_lazy);
+  result<void> sync();
   /// Gives back the space behind the frames, and removes what is left of an unfinished one.
   result<void> cut();
   /// Makes the bytes from `offset` to `end` durable. They are written again, since after a failed
@@ -39,7 +41,6 @@ struct log_part {
   result<void> sync_again(uint64_t offset);
 
 private:
-  result<void> sync();
   result<void> write_zeros_behind(uint64_t frame_end);
 };
 

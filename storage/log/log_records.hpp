@@ -24,6 +24,7 @@ struct checkpoint_record {
   raft::log_index sound_since{}; // the entry that ended the last doubt
   std::string state;             // the state machine's, a few bytes
   bool stands_in = false;        // the files reach `at`, and the log has lost the entries before it
+  bool is_lazy = false;          // later writes may be acked and lost, so a start is in doubt
   bool operator==(const checkpoint_record&) const = default;
 };
 
@@ -41,6 +42,8 @@ struct log_write {
   /// Entries up to the checkpoint hold an erased message: their parts go within a minute.
   bool forgets_entries = false;
   bool drops_group = false; // it has left this node
+  /// It needs no sync. A power cut may take it, and then takes all later writes too.
+  bool is_lazy = false;
 };
 
 struct entry_head {

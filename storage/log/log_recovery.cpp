@@ -22,7 +22,7 @@ struct recovery_case {
 };
 constexpr recovery_case recovery_cases[] = {
     {slot_state::zeros, false, nullptr},
-    {slot_state::torn, false, "cut off a write that was never finished or acknowledged"},
+    {slot_state::torn, false, "cut off a write that was never finished or synced"},
     {slot_state::flawed, true, "the last frame is damaged"},
     {slot_state::cut_short, true, "the file was cut short"},
 };
@@ -54,16 +54,28 @@ public:
     return {log_format::is_unfinished(frame, *head) ? slot_state::torn : slot_state::flawed, head};
   }
 
-  /// To the slot behind a frame, or else to the next valid head. False if there is none.
+  /// To the slot behind a frame, or else to the next valid head. False if there is none, or if the
+  /// slot is torn and no later frame has seen it synced.
   bool advance(const log_slot& past) {
+    const uint64_t past_at = at_;
     at_ += past.head ? past.head->frame_bytes() : log_format::sector_bytes;
     if (past.state == slot_state::frame) return true;
     while (at_ < bytes_.size() && !head_at(at_))
       at_ += log_format::sector_bytes;
-    return at_ < bytes_.size();
+    return at_ < bytes_.size() && (past.state != slot_state::torn || is_vouched_for(past_at));
   }
 
 private:
+  bool is_vouched_for(uint64_t offset) {
+    for (uint64_t at = std::max(at_, voucher_at_); at < bytes_.size();
+         at += log_format::sector_bytes)
+      if (const auto head = head_at(at); head && at > offset + head->unsynced_bytes) {
+        voucher_at_ = at;
+        return true;
+      }
+    return false;
+  }
+
   static slot_state state_without_head(std::string_view rest) {
     if (format::all_zero(rest)) return slot_state::zeros;
     const bool is_torn = format::all_zero(rest.substr(0, log_format::frame_head_bytes))
@@ -85,6 +97,7 @@ private:
   std::optional<uint64_t> salt_;
   const log_key& key_;
   uint64_t at_ = log_format::sector_bytes;
+  uint64_t voucher_at_ = 0; // of the last torn slot; no earlier head vouches for a later one
 };
 
 class log_recovery {
@@ -198,7 +211,7 @@ private:
     return {};
   }
 
-  /// A valid head proves that all frames with lower numbers were synced.
+  /// The scan passes only heads before which all frames with lower numbers have to be whole.
   void on_head(uint64_t part, const log_format::frame_head& head) {
     last_written_ = part;
     if (!open_slots_.empty() && open_slots_.back().part == part) {
@@ -216,7 +229,8 @@ private:
   void on_frame(log_part& part, uint64_t offset, const log_format::frame_head& head,
                 const std::vector<log_format::record>& records) {
     log_.next_frame = head.number + 1;
-    log_.last_frame_at = offset;
+    log_.unsynced_from =
+        offset - std::min<uint64_t>(head.unsynced_bytes, offset - log_format::sector_bytes);
     part.end = offset + head.frame_bytes();
     if (head.key_id != 0 && head.key_id != log_.key.id)
       return damage(part.number, "its key is lost");

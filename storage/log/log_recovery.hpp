@@ -23,7 +23,7 @@ struct recovered_log {
   std::deque<log_part> parts;    // from the oldest needed one on
   std::vector<uint64_t> retired; // parts that a crash has left behind
   uint64_t next_frame = 1;
-  uint64_t last_frame_at = 0; // in the last part that has frames
+  uint64_t unsynced_from = 0; // in the last part that has frames
   /// The last parts with a record of such a kind, and with bodies that are not encrypted; 0: none.
   uint64_t last_forget = 0, last_drop = 0, last_plain = 0;
   /// The names of the files that are damaged or missing.

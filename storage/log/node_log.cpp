@@ -56,10 +56,10 @@ result<std::unique_ptr<node_log>> node_log::open(file_system& files, log_options
 }
 
 result<void> node_log::start(recovered_log found) {
-  const bool is_new = found.last_frame_at == 0;
+  const bool is_new = found.unsynced_from == 0;
   if (is_new)
     if (auto done = directory_.write_members(members_); !done) return done;
-  if (auto done = chain_.resume(std::move(found.parts), found.next_frame, found.last_frame_at);
+  if (auto done = chain_.resume(std::move(found.parts), found.next_frame, found.unsynced_from);
       !done)
     return done;
   for (const uint64_t number : found.retired)
@@ -177,8 +177,9 @@ bool node_log::is_volume_short() const {
   return volume && volume->is_short();
 }
 
-result<uint64_t> node_log::append(log_format::frame_builder& frame, uint64_t oldest) {
-  auto offset = chain_.append(frame, key_.id, oldest);
+result<uint64_t> node_log::append(log_format::frame_builder& frame, uint64_t oldest,
+                                  bool may_be_lazy) {
+  auto offset = chain_.append(frame, key_.id, oldest, may_be_lazy);
   if (offset) is_confirmed_ = frame.records().empty();
   return offset;
 }
@@ -195,7 +196,8 @@ result<void> node_log::write(std::span<const log_write> writes) {
   }
   if (auto done = chain_.make_room(frame.frame_bytes(), frame_purpose::writes); !done) return done;
   if (auto done = write_members(writes); !done) return done;
-  const auto offset = append(frame, chain_.parts().front().number);
+  const auto offset = append(frame, chain_.parts().front().number,
+                             std::ranges::all_of(writes, &log_write::is_lazy));
   if (!offset) return offset.error();
   quiet_since_.reset();
   is_idle_ = false;
@@ -238,8 +240,10 @@ result<void> node_log::write_members(std::span<const log_write> writes) {
   return done;
 }
 
+result<void> node_log::sync() { return failure_ ? *failure_ : noted(chain_.sync()); }
+
 result<void> node_log::confirm() {
-  if (failure_) return *failure_;
+  if (auto done = sync(); !done) return done;
   if (is_confirmed_) return {};
   log_format::frame_builder empty{nullptr};
   auto done = chain_.make_room(empty.frame_bytes(), frame_purpose::writes);
@@ -250,7 +254,7 @@ result<void> node_log::confirm() {
 }
 
 result<void> node_log::tick(std::chrono::nanoseconds now) {
-  if (failure_) return *failure_;
+  if (auto done = sync(); !done) return done;
   const log_options& options = directory_.options();
   auto done = noted(unless_no_space(upkeep(now)));
   if (is_full() && options.on_full) options.on_full();

@@ -51,10 +51,14 @@ public:
   result<std::vector<raft::log_entry>> read(raft::group_id group, raft::log_index from,
                                             size_t most_bytes) const;
 
-  /// Makes the writes durable, all or none. Together they have at most 1 GiB.
+  /// Makes the writes durable, all or none. Together they have at most 1 GiB. If all are lazy, it
+  /// may only write them.
   result<void> commit(std::span<const log_write> writes);
-  /// Several times a second: confirms the last frame, retires parts, looks for room. Any error is
-  /// final.
+  /// Makes all commits durable. Any error is final.
+  result<void> sync();
+  bool is_synced() const { return chain_.is_synced(); }
+  /// Several times a second: syncs, confirms the last frame, retires parts, looks for room. Any
+  /// error is final.
   result<void> tick(std::chrono::nanoseconds now);
   /// Writes an empty frame behind the last one, so that damage to that cannot pass for a torn
   /// write. Any error is final.
@@ -69,7 +73,8 @@ private:
   result<void> start_damaged(recovered_log found);
   result<void> write(std::span<const log_write> writes);
   result<void> write_members(std::span<const log_write> writes);
-  result<uint64_t> append(log_format::frame_builder& frame, uint64_t oldest);
+  result<uint64_t> append(log_format::frame_builder& frame, uint64_t oldest,
+                          bool may_be_lazy = false);
   result<void> upkeep(std::chrono::nanoseconds now);
   bool is_volume_short() const;
   std::vector<part_usage> usage() const;

@@ -10,9 +10,10 @@ part_chain::part_chain(log_directory& directory)
       spare_bytes_(std::min<uint64_t>(part_bytes_, 1 << 20)) {}
 
 result<void> part_chain::resume(std::deque<log_part> parts, uint64_t next_frame,
-                                uint64_t last_frame_at) {
+                                uint64_t unsynced_from) {
   parts_ = std::move(parts);
   next_frame_ = next_frame;
+  synced_frames_ = next_frame - 1;
   const auto cut_off = [](log_part& part) {
     part.is_spoiled = true;
     const auto done = part.cut();
@@ -27,7 +28,7 @@ result<void> part_chain::resume(std::deque<log_part> parts, uint64_t next_frame,
   }
   if (!blank_.empty()) blank_.back().is_spoiled = true;
   if (parts_.empty()) return switch_part(0);
-  if (auto done = parts_.back().sync_again(last_frame_at); !done) return done;
+  if (auto done = parts_.back().sync_again(unsynced_from); !done) return done;
   if (auto done = cut_off(parts_.back()); !done) return done;
   return begin_part();
 }
@@ -35,6 +36,7 @@ result<void> part_chain::resume(std::deque<log_part> parts, uint64_t next_frame,
 result<void> part_chain::resume_behind(std::deque<log_part> parts, uint64_t next_frame) {
   parts_ = std::move(parts);
   next_frame_ = next_frame;
+  synced_frames_ = next_frame - 1;
   return switch_part(0);
 }
 
@@ -55,6 +57,7 @@ result<void> part_chain::switch_part(uint64_t bytes) {
 result<void> part_chain::begin_part(uint64_t bytes) {
   log_part& full = parts_.back();
   if (!full.has_frames()) return {};
+  if (auto done = sync(); !done) return done;
   auto done = switch_part(bytes);
   if (done) done = full.cut();
   return done || done.error().code == errc::io_failed ? done : result<void>{};
@@ -84,17 +87,29 @@ result<void> part_chain::make_room(uint64_t bytes, frame_purpose purpose) {
 }
 
 result<uint64_t> part_chain::append(log_format::frame_builder& frame, uint64_t key_id,
-                                    uint64_t oldest) {
+                                    uint64_t oldest, bool may_be_lazy) {
+  // Well below the backlog at which a stream, whose files wait for the sync, holds its publishers.
+  constexpr uint64_t most_unsynced_bytes = 2 << 20;
   log_part& part = parts_.back();
+  const bool is_lazy = may_be_lazy && part.unsynced + frame.frame_bytes() <= most_unsynced_bytes;
   const uint64_t offset = part.end;
   const auto first = std::ranges::lower_bound(parts_, oldest, {}, &log_part::number);
-  const auto pieces = frame.finish({part.salt, next_frame_, oldest, first->first_frame, key_id});
-  if (auto done = part.append(pieces, frame.frame_bytes()); !done) {
+  log_format::frame_head head{part.salt, next_frame_, oldest, first->first_frame, key_id};
+  head.unsynced_bytes = static_cast<uint32_t>(part.unsynced);
+  if (auto done = part.append(frame.finish(head), frame.frame_bytes(), is_lazy); !done) {
     if (is_no_space(done)) is_full_ = true;
     return done.error();
   }
+  if (!is_lazy) synced_frames_ = next_frame_;
   ++next_frame_;
   return offset;
+}
+
+result<void> part_chain::sync() {
+  if (is_synced()) return {};
+  auto done = parts_.back().sync();
+  if (done) synced_frames_ = next_frame_ - 1;
+  return done;
 }
 
 result<void> part_chain::discard_below(uint64_t part) {

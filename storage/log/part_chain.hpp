@@ -26,7 +26,7 @@ public:
   explicit part_chain(log_directory& directory);
 
   /// Goes on with a sound log, which may be empty: syncs its last frame and cuts off what follows.
-  result<void> resume(std::deque<log_part> parts, uint64_t next_frame, uint64_t last_frame_at);
+  result<void> resume(std::deque<log_part> parts, uint64_t next_frame, uint64_t unsynced_from);
   /// Goes on behind the parts of a damaged log, and leaves them as they are.
   result<void> resume_behind(std::deque<log_part> parts, uint64_t next_frame);
 
@@ -35,13 +35,17 @@ public:
   result<void> begin_part(uint64_t bytes = 0);
   /// Before append(). With 0 bytes it only looks for room.
   result<void> make_room(uint64_t bytes, frame_purpose purpose);
-  /// Returns the frame's offset in the newest part once it is durable. The frame states that the
-  /// log begins with the part `oldest`.
-  result<uint64_t> append(log_format::frame_builder& frame, uint64_t key_id, uint64_t oldest);
+  /// Returns the frame's offset in the newest part once it is durable, or written if it
+  /// `may_be_lazy`. The frame states that the log begins with the part `oldest`.
+  result<uint64_t> append(log_format::frame_builder& frame, uint64_t key_id, uint64_t oldest,
+                          bool may_be_lazy);
+  /// Makes the lazy frames durable.
+  result<void> sync();
+  bool is_synced() const { return frames() == next_frame_ - 1; }
   result<void> discard_below(uint64_t part);
 
   const std::deque<log_part>& parts() const { return parts_; }
-  uint64_t frames() const { return next_frame_ - 1; } // any thread
+  uint64_t frames() const { return synced_frames_; } // any thread
   std::shared_ptr<file> handle_of(uint64_t part) const;
   uint64_t spare_bytes() const { return spare_bytes_; }
   /// Less than the spare space is left.
@@ -56,7 +60,8 @@ private:
   mutable std::mutex mutex_; // of additions to `parts_` and removals
   std::deque<log_part> parts_;
   std::deque<log_part> blank_; // those behind the newest: at least one
-  std::atomic<uint64_t> next_frame_{1};
+  uint64_t next_frame_ = 1;
+  std::atomic<uint64_t> synced_frames_{0};
   std::atomic<bool> is_full_{false};
 };
 

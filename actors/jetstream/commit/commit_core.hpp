@@ -37,6 +37,7 @@ public:
   void touch_log(nanos now) override;
   void touch_readers(nanos now) override;
   void tie_log() override { is_log_tied_ = true; }
+  void set_policy(policy how) { policy_ = how; }
   /// The next unit writes and syncs everything.
   void sync() { sync_at_ = nanos::min(); }
   /// The next unit is the last: it writes and syncs everything.

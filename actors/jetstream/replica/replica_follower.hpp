@@ -47,7 +47,7 @@ public:
   void on_entry(std::size_t bytes);
 
   void hold(commit_unit unit);
-  std::optional<commit_unit> take_writable() { return units_.take(p_.member.writable()); }
+  std::optional<commit_unit> take_writable() { return units_.take(p_.member.storable()); }
   bool holds_units() const { return !units_.is_empty(); }
   /// False: a transfer has found no room, and the files have to be opened again.
   bool on_written(const commit_unit& unit);

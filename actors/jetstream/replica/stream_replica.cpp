@@ -234,6 +234,9 @@ void stream_replica::announce_commit() {
 }
 
 void stream_replica::end_turn() {
+  // The files wait for a sync of the log, and their backlog must not refuse a publisher.
+  member_.want_lazy(leader_ && is_lazy_stream(s_.core.config())
+                    && s_.core.unwritten() < s_.setup.tools->most_waiting_bytes / 4);
   member_.set_reluctance(reluctance());
   member_.advance();
   if (leader_ && leader_->still_leads()) {
@@ -531,7 +534,7 @@ void stream_replica::finish(bool is_deleted) {
 }
 
 bool stream_replica::may_flush() const {
-  return follower_ && !follower_->holds_units() && member_.applied().index <= member_.writable();
+  return follower_ && !follower_->holds_units() && member_.applied().index <= member_.storable();
 }
 
 // Reports.

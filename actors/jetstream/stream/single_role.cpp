@@ -5,6 +5,7 @@
 
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -28,8 +29,15 @@ void record_lost_ids(const stream_setup& stream) {
 } // namespace
 
 commit_core::policy single_role::commit_policy() const {
-  return {s_.setup.store.kind == storage::medium::disk ? s_.setup.tools->sync_interval : nanos{},
-          s_.core.config().persist == persist_mode::async};
+  nanos interval =
+      s_.setup.store.kind == storage::medium::disk ? s_.setup.tools->sync_interval : nanos{};
+  if (interval == nanos{} && is_lazy_stream(s_.core.config())) interval = std::chrono::seconds{1};
+  return {interval, s_.core.config().persist == persist_mode::async};
+}
+
+void single_role::on_change() {
+  s_.service.change(s_.setup.config);
+  commits_->set_policy(commit_policy());
 }
 
 void single_role::use_files(const role_files& files) {

@@ -23,7 +23,7 @@ public:
   void on_reopened(const error*) override { send_answers(commits_->give_up()); }
   void replace_store(opened_store next, storage::hole_kind hole) override;
 
-  void on_change() override { s_.service.change(s_.setup.config); }
+  void on_change() override;
   void begin_turn() override;
   void write(std::optional<commit_unit> due) override;
   void end_turn() override;
