@@ -152,7 +152,7 @@ public:
   bool hand_over(node_id to);
   /// Before `advance`. It campaigns later than the others, and tells its leader.
   void set_reluctance(reluctance now) { core_.set_reluctance(now); }
-  /// Before `advance`. While it leads and all voters follow, commands count once they are written.
+  /// Before `advance`. While it leads and all members follow, commands count once they are written.
   void want_lazy(bool is_wanted) { core_.want_lazy(is_wanted && level() >= lazy_syncs.since); }
 
   /// The nodes that may have a replica; empty: any. While it is in doubt it ignores all others, and

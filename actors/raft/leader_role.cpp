@@ -131,9 +131,9 @@ bool leader_role::is_idle() const {
          && (wanted_.empty() || wanted_ == context_.log.members().voters);
 }
 
-bool leader_role::do_all_voters_follow() const {
+bool leader_role::do_all_follow() const {
   return std::ranges::all_of(followers_, [this](const follower_progress& follower) {
-    return follower.is_following(context_) || !context_.log.members().is_voter(follower.node());
+    return follower.is_following(context_);
   });
 }
 

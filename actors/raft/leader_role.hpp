@@ -33,7 +33,7 @@ public:
   core_time deadline() const;
   /// Nothing is under way, and no follower that is up expects a beat.
   bool is_resting() const;
-  bool do_all_voters_follow() const;
+  bool do_all_follow() const;
 
   log_position propose(std::string body);
   void set_round(std::uint64_t round) { round_ = round; }

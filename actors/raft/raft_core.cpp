@@ -225,9 +225,9 @@ void raft_core::choose_role(core_time now) {
 
 // While a voter is missing, the doubt after a crash of another one would stop the group.
 void raft_core::choose_syncs() {
-  const bool is_lazy = context_.may_be_lazy()
-                       && (leader_ ? wants_lazy_ && leader_->do_all_voters_follow()
-                                   : log().is_lazy() && has_leader());
+  const bool is_lazy =
+      context_.may_be_lazy()
+      && (leader_ ? wants_lazy_ && leader_->do_all_follow() : log().is_lazy() && has_leader());
   if (is_lazy == log().is_lazy()) return;
   context_.log.set_lazy(is_lazy);
   if (leader_) leader_->beat_now();

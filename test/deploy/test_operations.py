@@ -15,6 +15,9 @@ class Operations(ScenarioCase):
             self.assertRegex(report["faults"][1]["detail"], "^n1: [1-9]")
             self.assertNotEqual(report["timeline"]["leaders"]["jetstream"][-1]["node"], "n1", name)
 
+    def test_lazy_power_cut(self) -> None:
+        self.survives("lazy-power-cut", 3)
+
     def test_wiped_disk(self) -> None:
         self.survives("wiped-disk", 3)
 

@@ -281,9 +281,26 @@ void stand_in_ends_with_the_next_entry(const safety_rules& rules) {
   invariant(other.checkpoint && other.checkpoint->is_receiving);
 }
 
+void lost_lazy_write_makes_no_majority(const safety_rules& rules) {
+  toy_group group({.rules = rules, .is_lazy = true});
+  group.start_voters();
+  group.passes = [](unsigned, unsigned to, const raft_message&) { return to != 3; };
+  invariant(group[1].publish());
+  group.run(10ms);
+  group[2].crash();
+  group[2].lose_lazy_writes();
+  group.passes = nullptr;
+  group.connect_only({2, 3});
+  group[2].start();
+  group.run(5s);
+  group.heal();
+  group.run(5s);
+  demand(group[3].sum == group.checker.last_sum() && group[3].sum != 0, "a write is lost");
+}
+
 using rule_switch = bool safety_rules::*;
 
-constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 14> rule_scripts{{
+constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 15> rule_scripts{{
     {&safety_rules::syncs_before_vote, vote_waits_for_its_write},
     {&safety_rules::cuts_pending_writes, old_write_vouches_for_no_new_entry},
     {&safety_rules::commits_own_term, figure_8},
@@ -297,6 +314,7 @@ constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 14> 
     {&safety_rules::asks_holders, former_voters_need_the_present_ones},
     {&safety_rules::demotes_pair_by_ack, one_of_two_hears_of_its_demotion},
     {&safety_rules::prefers_sound_log, doubtful_candidate_needs_a_longer_log},
+    {&safety_rules::doubts_lazy_log, lost_lazy_write_makes_no_majority},
     {&safety_rules::replaces_stand_in, stand_in_ends_with_the_next_entry},
 }};
 constexpr std::array rules_of_seeds{

@@ -31,6 +31,7 @@ enum class toy_path : std::uint8_t {
   removal,
   confirmed_read,
   slow_owner,
+  lost_lazy_write,
 };
 
 inline constexpr std::array toy_path_names{
@@ -52,6 +53,7 @@ inline constexpr std::array toy_path_names{
     "a voter was removed",
     "a read was confirmed",
     "a follower withheld its ack",
+    "a crash lost a lazy write",
 };
 
 struct toy_violation : std::runtime_error {

@@ -34,6 +34,7 @@ struct toy_options {
   core_time least_sync{};                            // at most `sync`
   unsigned loss = 0, repeats = 0, stragglers = 0;    // of 1,000 messages
   std::uint64_t catchup = memory_budget::usual_bytes;
+  bool is_lazy = false;
 };
 
 class toy_group;
@@ -49,6 +50,9 @@ public:
   /// A leader says that it resigns.
   void stop();
   void wipe();
+  /// After `crash`.
+  void lose_lazy_writes();
+  void sync_lazy_writes();
   /// Runs `what` and then a turn, if this process still runs after `delay`; a pause defers it.
   void later(core_time delay, std::function<void()> what);
   void receive(unsigned from, const raft_message& message);
@@ -82,6 +86,7 @@ private:
   };
 
   void carry_out(core_effects effects);
+  void store(const storage::log_write& write);
   void sync_next();
   void order_read(const read_order& order);
   void observe();
@@ -95,6 +100,7 @@ private:
   unsigned number_;
   incarnation start_{};
   std::deque<storage::log_write> writes_;
+  std::optional<toy_disk> synced_; // if lazy writes have followed
   std::vector<std::function<void()>> deferred_;
   std::vector<proposal> proposals_;
   std::vector<waiting_read> reads_;

@@ -25,6 +25,7 @@ void toy_replica::start() {
   setup.self = node_id{number_};
   setup.start = start_ = incarnation{group_.below(UINT64_MAX) + 1};
   setup.has_log = options.has_log;
+  synced_.reset();
   setup.stored = disk.load();
   setup.first.is_in_doubt = was_wiped_ || number_ > options.voters;
   if (!setup.first.is_in_doubt) {
@@ -41,6 +42,7 @@ void toy_replica::start() {
   sees_up.fill(true);
   group_.trace("start " + std::to_string(number_));
   core = std::make_unique<raft_core>(std::move(setup), group_.time);
+  core->want_lazy(options.is_lazy);
   sum = sum_in(log().checkpoint());
   checked_ = log().committed();
   was_in_doubt_ = log().is_in_doubt();
@@ -52,7 +54,7 @@ void toy_replica::crash(std::size_t kept) {
   if (!core) return;
   group_.trace("crash " + std::to_string(number_));
   for (std::size_t i = 0; i < std::min(kept, writes_.size()); ++i)
-    disk.apply(writes_[i]);
+    store(writes_[i]);
   if (kept < writes_.size()) group_.checker.count(toy_path::lost_write);
   if (!group_.options.has_log) has_lost_data = was_wiped_ = true;
   core.reset();
@@ -65,6 +67,25 @@ void toy_replica::crash(std::size_t kept) {
   armed_ = never;
   is_syncing_ = is_paused = holds_disk = holds_commands = false;
   group_.on_topology();
+}
+
+void toy_replica::store(const storage::log_write& write) {
+  if (!write.is_lazy) synced_.reset();
+  else if (!synced_) synced_ = disk;
+  disk.apply(write);
+}
+
+void toy_replica::lose_lazy_writes() {
+  if (!synced_) return;
+  disk = *synced_;
+  synced_.reset();
+  has_lost_data = true;
+  group_.checker.count(toy_path::lost_lazy_write);
+}
+
+void toy_replica::sync_lazy_writes() {
+  synced_.reset();
+  if (core) core->on_synced();
 }
 
 void toy_replica::stop() {
@@ -162,7 +183,7 @@ void toy_replica::sync_next() {
         [this, count = 1 + group_.below(2 * writes_.size())] {
           is_syncing_ = false;
           for (std::size_t i = 0; i < count && !writes_.empty() && !holds_disk; ++i) {
-            disk.apply(writes_.front());
+            store(writes_.front());
             writes_.pop_front();
             core->on_written();
           }
@@ -248,7 +269,7 @@ bool toy_replica::read() {
 
 void toy_replica::checkpoint() {
   if (!core || is_paused || log().checkpoint().is_receiving
-      || core->applied().index > log().writable())
+      || core->applied().index > log().storable())
     return;
   core->checkpoint(core->applied(), std::to_string(sum), false);
   turn();

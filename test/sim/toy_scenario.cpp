@@ -74,6 +74,7 @@ private:
     options.loss = one_of(0U, 10U, 150U);
     options.repeats = one_of(0U, 50U);
     options.stragglers = one_of(0U, 20U, 150U);
+    options.is_lazy = dice.below(4) == 0;
     return options;
   }
 
@@ -92,7 +93,9 @@ private:
       for (auto left = group_.below(3); left > 0; --left)
         replica.publish(8 + group_.below(group_.below(8) == 0 ? 900 : 50), group_.below(5) != 0);
       if (group_.below(12) == 0) replica.checkpoint();
-      if (group_.below(12) == 0) replica.disk.retire();
+      if (group_.below(12) != 0) continue;
+      replica.sync_lazy_writes();
+      replica.disk.retire();
     }
     tell_wish();
   }
@@ -134,7 +137,10 @@ private:
     if (loses && !may_lose_data(n)) return;
     toy_replica& replica = group_[n];
     if (how == toy_fault::stop && !replica.is_paused) replica.stop();
+    const bool may_lose = may_lose_data(n);
     replica.crash(group_.below(2) * group_.below(4));
+    if (may_lose) replica.lose_lazy_writes();
+    else replica.sync_lazy_writes();
     if (how == toy_fault::wipe) replica.wipe();
     if (how == toy_fault::damage) {
       replica.disk.damage(group_.below(3));

@@ -2,9 +2,11 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -131,4 +133,25 @@ TEST_CASE("file system: memory is given back") {
   CHECK(files.bytes() < 1000);
   CHECK(files.remove("f"));
   CHECK(files.bytes() == 0);
+}
+
+TEST_CASE("file_system: durable appends and other writes of any size give the same bytes") {
+  const temporary_directory root;
+  posix_file_system files;
+  const std::shared_ptr<file> log = *files.create(root.path + "/log");
+  std::string wanted(8 << 20, '\0');
+  REQUIRE(log->truncate(wanted.size()));
+  std::mt19937 random(1);
+  for (size_t end = 0, n = 0; n < 300; ++n) {
+    std::string bytes(1 + random() % (n % 50 == 49 ? 700'000 : 9000), '\0');
+    std::ranges::generate(bytes, [&] { return static_cast<char>(random()); });
+    const size_t cut = random() % bytes.size();
+    const iovec pieces[]{{bytes.data(), cut}, {&bytes[cut], bytes.size() - cut}};
+    REQUIRE((n % 7 == 6 ? log->write_at(pieces, end) : log->append_durably(pieces, end)));
+    if (n % 3 == 0) REQUIRE((*read_part(*log, end, bytes.size()) == bytes));
+    wanted.replace(end, bytes.size(), bytes);
+    end += bytes.size();
+    if (n % 11 == 0) write(*log, {std::string(1, wanted[end - 1] = '!')}, end - 1);
+  }
+  CHECK((content_of(*log) == wanted));
 }

@@ -118,8 +118,8 @@ struct log_driver {
     if (done) model = attempted;
     return done;
   }
-  result<void> append(const std::string& body, raft::group_id to = group) {
-    log_write write{.group = to};
+  result<void> append(const std::string& body, raft::group_id to = group, bool is_lazy = false) {
+    log_write write{.group = to, .is_lazy = is_lazy};
     write.term_before = model[to].at(model[to].last()).term;
     write.entries = {entry_at(model[to].last() + 1, 1, body)};
     return commit({write});

@@ -91,6 +91,54 @@ TEST_CASE("node_log: a commit is one sync, also for an entry larger than a part"
   node.crash_and_check();
 }
 
+TEST_CASE("node_log: a power cut takes only the last lazy commits, and is no damage", "[log]") {
+  uint64_t losses = 0;
+  for (uint64_t seed = 0; seed < 10 * log_seeds; ++seed) {
+    CAPTURE(seed);
+    log_driver node{seed, seed};
+    vary_log(node, seed);
+    node.options.part_bytes = 16 << 10;
+    node.open();
+    REQUIRE(node.append("first"));
+    std::vector<log_model> possible{node.model};
+    node.files.stop_after = node.files.calls() + node.random() % 80;
+    for (bool runs = true; runs;) {
+      const bool is_lazy = node.random() % 8 != 0;
+      runs = bool{node.append(std::string(node.random() % 2000, 'x'), node.group, is_lazy)};
+      if (runs && !is_lazy) possible.clear();
+      possible.push_back(node.attempted);
+    }
+    node.files.crash();
+    node.open_sound();
+    const auto kept = std::ranges::find_if(possible, [&](auto& one) { return node.holds(one); });
+    REQUIRE(kept != possible.end());
+    losses += possible.end() - kept > 2 ? 1 : 0;
+    node.model = *kept;
+    REQUIRE(node.append("later"));
+    node.crash_and_check();
+  }
+  CHECK(losses > 0);
+}
+
+TEST_CASE("node_log: a tick or a start syncs lazy commits, and then their loss is damage",
+          "[log]") {
+  log_driver node;
+  node.options.part_bytes = 1 << 20;
+  node.open();
+  const uint64_t syncs = node.files.syncs, frames = node.log->frames();
+  for (int i = 0; i < 50; ++i)
+    REQUIRE(node.append("lazy", node.group, true));
+  CHECK(node.files.syncs == syncs);
+  CHECK(node.log->frames() == frames);
+  SECTION("a tick") { REQUIRE(node.log->tick(node.now)); }
+  SECTION("a start") { node.open_sound(); }
+  CHECK(node.log->frames() >= frames + 50);
+  node.crash_and_check();
+  node.put("s/log/1.log", node.bytes_of("s/log/1.log").replace(4096, 512, 512, '\0'));
+  node.open();
+  CHECK(node.log->was_damaged());
+}
+
 TEST_CASE("node_log: a read ends with the entry that reaches its size", "[log]") {
   log_driver node;
   node.open();

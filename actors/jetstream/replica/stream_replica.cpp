@@ -234,8 +234,9 @@ void stream_replica::announce_commit() {
 }
 
 void stream_replica::end_turn() {
+  const bool is_lazy = is_lazy_stream(s_.core.config());
   // The files wait for a sync of the log, and their backlog must not refuse a publisher.
-  member_.want_lazy(leader_ && is_lazy_stream(s_.core.config())
+  member_.want_lazy(leader_ && is_lazy
                     && s_.core.unwritten() < s_.setup.tools->most_waiting_bytes / 4);
   member_.set_reluctance(reluctance());
   member_.advance();
@@ -244,10 +245,12 @@ void stream_replica::end_turn() {
     republished_ = member_.committed();
   }
   if (!leader_ || leader_->still_leads()) {
+    // A peer writes these into its files, so no power cut may take them from all logs.
+    const raft::log_index lasting = is_lazy ? member_.storable() : member_.committed();
     if (member_.is_leader())
-      for (const auto& [to, note] : sender_.take_ready(member_.committed(), member_.level()))
+      for (const auto& [to, note] : sender_.take_ready(lasting, member_.level()))
         member_.send_note(to, note);
-    for (const auto& [to, note] : patches_.take_ready(member_.committed(), member_.level()))
+    for (const auto& [to, note] : patches_.take_ready(lasting, member_.level()))
       member_.send_note(to, note);
   }
   check_leader();

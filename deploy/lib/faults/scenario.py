@@ -277,6 +277,7 @@ def read_load(load: Reader, jetstream: bool) -> Load:
     stored = stored or (JETSTREAM_RATE if jetstream else 0)
     work_queue, kv, objects = (load.number(kind, 0, RATE_MAX) for kind in ("work_queue", "kv", "objects"))
     replicas, direct_gets = load.replicas("replicas"), load.take("direct_gets", bool, False)
+    lazy = load.take("lazy", bool, False)
     stored_size = load.size("stored_size", "0", 0, 512 << 10)
     clients = load.take("clients", str, "stay")
     subject = load.take("subject", str, "_troupe")
@@ -290,7 +291,7 @@ def read_load(load: Reader, jetstream: bool) -> Load:
         raise Problem('workload: clients is "stay" (each at its node) or "move" (to the next node when theirs is gone)')
     if not re.fullmatch(r"[\w-]+(\.[\w-]+)*", subject) or len(subject) > 100:
         raise Problem("workload: subject is the beginning of a subject, without wildcards")
-    return Load(stream, requests, queue, clients == "move", subject, size, stored, work_queue, kv, replicas, direct_gets, stored_size, objects)
+    return Load(stream, requests, queue, clients == "move", subject, size, stored, work_queue, kv, replicas, direct_gets, stored_size, objects, lazy)
 
 
 def read_expect(expect: Reader) -> Expect:

@@ -81,6 +81,7 @@ class Load:
     direct_gets: bool = False
     stored_size: int = 0
     objects: float = 0  # puts
+    lazy: bool = False
 
     @property
     def stored(self) -> float:
@@ -256,6 +257,7 @@ class Workload:
         self.rates = {"stream": load.stream, "queue": load.queue, "requests": load.requests}
         self.clients_move = load.clients_move
         self.direct_gets = load.direct_gets
+        self.stream_options = {"metadata": {"troupe.sync": "lazy"}} if load.lazy else {}
         self.members: list[Member] = []  # that were started
         self.filling = "x" * load.size
         self.stored_filling = "x" * load.stored_size

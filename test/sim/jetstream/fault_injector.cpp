@@ -169,7 +169,7 @@ void fault_injector::cut_power(size_t node, nanos duration) {
   const uint64_t others = world_.below(2) == 0 ? 0 : world_.below(UINT64_MAX);
   for (size_t one = 0; one < world_.servers.size(); ++one) {
     if (one != node && (others >> one & 1) == 0) continue;
-    if (!may_restart(one)) continue;
+    if (!may_lose_power(one)) continue;
     note(rare_path::power_cut, one);
     world_.cut_power(one);
     restart_after(one == node ? duration : world_.up_to(duration), one);
@@ -178,7 +178,7 @@ void fault_injector::cut_power(size_t node, nanos duration) {
 
 /// Between a write and its sync, where no event ends.
 void fault_injector::crash_in_disk_call(size_t node, nanos duration) {
-  if (!may_restart(node)) return;
+  if (!may_lose_power(node)) return;
   restart_after(duration, node);
   world_.hosts[node].disk.crash_after(world_.below(16), [this, node] {
     note(rare_path::crash_in_disk_call, node);

@@ -45,6 +45,9 @@ private:
   /// Only a minority of any group may have forgotten something and not yet have caught up.
   bool may_forget(size_t node);
   bool may_restart(size_t node) { return !shape_.is_in_memory || may_forget(node); }
+  bool may_lose_power(size_t node) {
+    return shape_.lazy == lazy_streams::cut_on_minority ? may_forget(node) : may_restart(node);
+  }
   void wipe(size_t node, nanos duration);
   void return_to_copy(size_t node, nanos duration);
   void damage_log(size_t node, nanos duration);

@@ -131,7 +131,9 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
   clients.set_up();
   // A cluster takes longer to form, and to create the streams.
   const nanos forming = shape.jetstream_nodes > 1 ? 500ms : 50ms;
-  if (world.below(4) == 0) world.after(world.up_to(forming), [&faults] { faults.strike(); });
+  const bool may_lose_consumers = shape.lazy == lazy_streams::cut_anywhere;
+  if (world.below(4) == 0 && !may_lose_consumers)
+    world.after(world.up_to(forming), [&faults] { faults.strike(); });
   world.run_until(forming);
   while (world.time < faults.calm_from() && !clients.is_idle())
     world.run_until(world.time + 50ms);
@@ -141,6 +143,7 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
          && faults.calm_from() > calm_from)
     calm_from = faults.calm_from();
   await_clients(world, clients, calm_from + recovery_time);
+  if (may_lose_consumers) world.run_until(world.time + 1s);
   const size_t bursts = shape.jetstream_nodes > 1 ? 2 + world.below(most_bursts - 1) : most_bursts;
   const size_t most_faults = world.below(4) == 0 ? 4 : 2;
   for (size_t burst = 0; burst < bursts && world.fault.empty(); ++burst) {
@@ -258,7 +261,8 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   if (world.fault.empty()) play_calm(world, clients, faults.calm_from(), shape);
   if (world.fault.empty()) world.fail(check_catalog(clients.passing));
   for (const stream_history& stream : clients.streams)
-    if (world.fault.empty()) world.fail(check_history(stream));
+    if (world.fault.empty() && shape.lazy != lazy_streams::cut_anywhere)
+      world.fail(check_history(stream));
   if (world.fault.empty() && shape.has_options) world.fail(check_jobs(clients.jobs, world.paths));
   count_paths(world, clients);
   if (world.fault.empty() && shape.is_in_memory) play_loss_of_all_memory(world, clients);

@@ -26,6 +26,7 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   if (shape.changes_releases)
     return {way_back, refused_upgrade,  raised_level, founded_at_next_level,
             transfer, catalog_transfer, power_cut};
+  if (shape.lazy != lazy_streams::none) return {kill, power_cut, doubt, failover};
   if (shape.has_options) return {dead_letter, overtaken_key, direct_get, kill, power_cut};
   if (shape.changes == member_changes::regions)
     return {other_region, region_cut_off, deleted_replica};
@@ -166,6 +167,21 @@ TEST_CASE("simulated JetStream: dead letters, order by key and linearizable gets
           "[jetstream][options][search]") {
   search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .has_options = true},
                TROUPE_SIM_SEEDS / 2);
+}
+
+TEST_CASE("simulated JetStream: lazy streams lose nothing with a minority",
+          "[jetstream][lazy][search]") {
+  jetstream_shape shape = three_replicas;
+  shape.lazy = lazy_streams::cut_on_minority;
+  search_seeds(shape, TROUPE_SIM_SEEDS / 4);
+}
+
+TEST_CASE("simulated JetStream: no power cut forks a lazy stream", "[jetstream][lazy][search]") {
+  jetstream_shape shape = three_replicas;
+  shape.lazy = lazy_streams::cut_anywhere;
+  shape.faults = {rare_path::power_cut, rare_path::crash_in_disk_call, rare_path::pause,
+                  rare_path::partition, rare_path::slow_disk};
+  search_seeds(shape, TROUPE_SIM_SEEDS / 4);
 }
 
 TEST_CASE("simulated JetStream: servers change their release and the level rises",

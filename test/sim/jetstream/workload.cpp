@@ -84,6 +84,7 @@ void workload::set_up() {
         storage.at(storage.find(':') + 1) = '1';
       if (shape_.has_options && &stream == &keys_)
         storage += R"(,"metadata":{"troupe.linearizable":"true"})";
+      if (shape_.lazy != lazy_streams::none) storage += R"(,"metadata":{"troupe.sync":"lazy"})";
       insist(client, "the creation of " + stream.name,
              [&] { return client.create_stream(stream.name, storage + more); });
       if (stream.has_consumer)

@@ -77,7 +77,8 @@ class Trial:
 
     def create(self, session: Session, replicas: int) -> None:
         session.ask(f"STREAM.CREATE.{self.name}",
-                    {"name": self.name, "storage": "file", "max_age": MAX_AGE, "num_replicas": replicas, **self.config()})
+                    {"name": self.name, "storage": "file", "max_age": MAX_AGE, "num_replicas": replicas,
+                     **self.load.stream_options, **self.config()})
 
     def tally(self, api: Api, down: set[str]) -> Tally:
         """Call it when the clients have ended. It makes each replica lead, but those on the servers `down`."""
