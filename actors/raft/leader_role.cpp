@@ -132,9 +132,11 @@ bool leader_role::is_idle() const {
 }
 
 bool leader_role::do_all_follow() const {
-  return std::ranges::all_of(followers_, [this](const follower_progress& follower) {
-    return follower.is_following(context_);
-  });
+  return context_.log.members().voters.size() > 1
+         && std::ranges::all_of(followers_, [this](const follower_progress& follower) {
+              return follower.is_following(context_)
+                     && follower.reluctant() <= reluctance::slow_disk;
+            });
 }
 
 bool leader_role::is_resting() const {

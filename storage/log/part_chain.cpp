@@ -89,7 +89,7 @@ result<void> part_chain::make_room(uint64_t bytes, frame_purpose purpose) {
 result<uint64_t> part_chain::append(log_format::frame_builder& frame, uint64_t key_id,
                                     uint64_t oldest, bool may_be_lazy) {
   // Well below the backlog at which a stream, whose files wait for the sync, holds its publishers.
-  constexpr uint64_t most_unsynced_bytes = 2 << 20;
+  constexpr uint64_t most_unsynced_bytes = 1 << 20;
   log_part& part = parts_.back();
   const bool is_lazy = may_be_lazy && part.unsynced + frame.frame_bytes() <= most_unsynced_bytes;
   const uint64_t offset = part.end;

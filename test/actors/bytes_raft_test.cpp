@@ -101,6 +101,18 @@ TEST_CASE("bytes: the messages of Raft are as recorded", "[bytes]") {
   check("owner_note", owner_note{.body = "body"});
 }
 
+TEST_CASE("bytes: a lazy append has the highest bit of its kind", "[bytes]") {
+  append_request append;
+  std::string plain, lazy;
+  encode_message({term_number{1}, incarnation{2}, false, append}, plain);
+  append.is_lazy = true;
+  encode_message({term_number{1}, incarnation{2}, false, append}, lazy);
+  CHECK(lazy == '\x85' + plain.substr(1));
+  CHECK(std::get<append_request>(decode_message(lazy).value_or(raft_message{}).body).is_lazy);
+  encode_message({term_number{1}, incarnation{2}, false, hello{}}, plain);
+  CHECK_FALSE(decode_message('\x80' + plain.substr(1)));
+}
+
 TEST_CASE("bytes: the marks of stores, in the file `peers` and in a beat", "[bytes]") {
   const lineage_record record{{store_mark{3, 4}}, {peer_mark{node_id{5}, {6, 7}}}};
   CHECK(encode_fields(record) == "\1\3\4\1\5\6\7");

@@ -218,8 +218,10 @@ TEST_CASE("socket set: the busiest are direct, a bounded number of them, and all
 TEST_CASE("socket set: a wake-up ends the driver's wait and names nobody", "[reactor][socket]") {
   shared_wait w;
   w.first.wake();
-  CHECK(w.turn().sets == 1);
-  CHECK(w.turn().sets == 0);  // told once
+  const auto woken = w.turn();
+  CHECK(woken.direct == 1);
+  CHECK(woken.sets == 0);  // which would cost a second wait
+  CHECK(w.turn().direct == 0);  // told once
 }
 
 TEST_CASE("socket set: it keeps its owners, and says so when a socket cannot be watched", "[reactor][socket]") {

@@ -1,11 +1,12 @@
 """Streams with `troupe.sync=lazy`: when they sync, and what outlives kills."""
 
-import re
 import unittest
 
+from harness.jetstream import header
+from harness.openmetrics import parse
+from harness.reload_case import troupe_only
 from harness.replica_case import ReplicaCase
 from harness.server import wait_until
-from harness.case import troupe_only
 
 LAZY = {"troupe.sync": "lazy"}
 COUNT = 100
@@ -14,13 +15,13 @@ COUNT = 100
 @troupe_only
 class Lazy(ReplicaCase):
     def syncs(self) -> int:
-        return sum(int(re.search(r"^troupe_\w*sync\w*_count\S* (\d+)", str(node.server.http("/metrics")[-1]).replace("\\n", "\n"), re.M)[1])
+        return sum(parse(node.server.http("/metrics")[2].decode())["troupe_jetstream_sync_duration_seconds"]["count"]
                    for node in self.cluster.nodes if node.is_up)
 
-    def syncs_of_publishes(self) -> int:
+    def syncs_of_publishes(self, headers: str | None = None) -> int:
         a, before = self.at(self.leader()), self.syncs()
         for _ in range(COUNT):
-            a.store("s.a", "x")
+            self.assertIn("seq", a.publish("s.a", "x", headers))
         return self.syncs() - before
 
     def await_laziness(self) -> None:
@@ -33,6 +34,8 @@ class Lazy(ReplicaCase):
                 self.stream(replicas=replicas)
                 config = a.api("STREAM.INFO.S")["config"]
                 self.assertNotIn("error", a.api("STREAM.UPDATE.S", config | {"metadata": LAZY}))
+                self.await_laziness()
+                self.assertGreaterEqual(self.syncs_of_publishes(header(Troupe_Dead_Stream="JOBS")), COUNT * (replicas // 2 + 1))
                 self.await_laziness()
                 self.assertNotIn("error", a.api("STREAM.UPDATE.S", config))
                 self.assertGreaterEqual(self.syncs_of_publishes(), COUNT * (replicas // 2 + 1))

@@ -233,11 +233,16 @@ void stream_replica::announce_commit() {
     if (peer != member_.self()) member_.send_note(peer, note);
 }
 
-void stream_replica::end_turn() {
-  const bool is_lazy = is_lazy_stream(s_.core.config());
-  // The files wait for a sync of the log, and their backlog must not refuse a publisher.
-  member_.want_lazy(leader_ && is_lazy
+/// The files wait for a sync of the log, and their backlog must not hold or refuse a publisher.
+void stream_replica::choose_syncs() {
+  if (s_.core.take_sync_demand()) synced_through_ = member_.last().index;
+  member_.want_lazy(leader_ && is_lazy_stream(s_.core.config())
+                    && member_.committed() >= synced_through_ && s_.service.has_room()
                     && s_.core.unwritten() < s_.setup.tools->most_waiting_bytes / 4);
+}
+
+void stream_replica::end_turn() {
+  choose_syncs();
   member_.set_reluctance(reluctance());
   member_.advance();
   if (leader_ && leader_->still_leads()) {
@@ -246,7 +251,8 @@ void stream_replica::end_turn() {
   }
   if (!leader_ || leader_->still_leads()) {
     // A peer writes these into its files, so no power cut may take them from all logs.
-    const raft::log_index lasting = is_lazy ? member_.storable() : member_.committed();
+    const raft::log_index lasting =
+        has_unsynced_entries() ? member_.storable() : member_.committed();
     if (member_.is_leader())
       for (const auto& [to, note] : sender_.take_ready(lasting, member_.level()))
         member_.send_note(to, note);

@@ -59,7 +59,9 @@ public:
 
   /// A leader first hands over, or at least tries to commit what it has staged.
   void finish(bool is_deleted) override;
-  bool has_finished() const override { return !leader_ && !relay_.holds_messages(); }
+  bool has_finished() const override {
+    return !leader_ && !relay_.holds_messages() && (!has_unsynced_entries() || is_log_full_);
+  }
   /// No disk work waits for the node's log.
   bool may_flush() const override;
 
@@ -68,6 +70,8 @@ public:
 
 private:
   std::optional<commit_unit> take_writable();
+  void choose_syncs();
+  bool has_unsynced_entries() const { return member_.storable() < member_.writable(); }
   void read_notes();
   void on_note(raft::node_id from, replica_note note);
   void on_note_for_files(raft::node_id from, replica_note note);
@@ -103,7 +107,8 @@ private:
   const cluster_tools& tools_;
   raft::raft_port& port_;
   raft::group_member member_;
-  raft::log_index republished_{}; // by this or an earlier leader
+  raft::log_index republished_{};    // by this or an earlier leader
+  raft::log_index synced_through_{}; // no laziness before its commit
   waiting_pulls pulls_;
   slice_gate slices_{member_.budgets()};
   transfer_sender sender_;

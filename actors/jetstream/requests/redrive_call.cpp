@@ -101,7 +101,10 @@ struct redrive_call {
       out.found.push_back(is_there ? 1 : 0);
       if (is_there && asked.removes) core.remove_acked(place.sequence, std::string(m->subject));
     }
-    if (asked.removes) ++consumers.moves().redrive_removals;
+    if (asked.removes) {
+      ++consumers.moves().redrive_removals;
+      core.demand_sync();
+    }
     core.note_removals();
     return {std::move(out)};
   }

@@ -1,6 +1,7 @@
 #include "actors/jetstream/stream/incoming_message.hpp"
 
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/dead_letter.hpp"
 
 namespace troupe::jetstream {
 
@@ -21,6 +22,10 @@ void incoming_message::clean_headers() {
   for (const std::string_view prefix : {"Nats-Expected-", "Nats-Batch-"})
     if (headers.find(prefix) != std::string_view::npos)
       set_headers(remove_headers_with_prefix(headers, prefix));
+}
+
+bool incoming_message::is_letter() const {
+  return headers.find(dead_stream_header) != std::string_view::npos;
 }
 
 } // namespace troupe::jetstream

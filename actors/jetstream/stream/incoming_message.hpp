@@ -38,6 +38,11 @@ public:
   void set_subject(std::string text) { subject = subject_ = std::move(text); }
   void set_headers(std::string block);
   void set_body(std::string text) { body = body_ = std::move(text); }
+  /// It comes from another stream, which may then remove it.
+  bool is_moved() const {
+    if (origin == message_origin::client) return !headers.empty() && is_letter();
+    return origin != message_origin::schedule && origin != message_origin::marker;
+  }
 
   message_origin origin;
   std::string_view subject, headers, body;
@@ -49,6 +54,7 @@ public:
 
 private:
   void clean_headers();
+  bool is_letter() const;
 
   std::string subject_, headers_, body_;
 };

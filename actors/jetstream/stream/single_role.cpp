@@ -79,6 +79,9 @@ void single_role::replace_store(opened_store next, storage::hole_kind) {
 
 void single_role::begin_turn() {
   has_staged_checkpoint_ = s_.life.is_sound() && s_.service.work();
+  if (s_.core.take_sync_demand() && s_.setup.tools->sync_interval == nanos{}
+      && is_lazy_stream(s_.core.config()))
+    commits_->sync();
   if (s_.life.is_sound() || s_.core.clock().is_awaited()) return;
   s_.service.refuse_requests();
   send_answers(commits_->give_up());

@@ -202,6 +202,7 @@ std::vector<std::string> stream_core::take_warnings(std::int64_t now) {
 
 publish_result stream_core::append(const incoming_message& m, std::int64_t now, held_answers& out) {
   note_next_time(now);
+  if (m.is_moved()) demand_sync();
   if (!m.is_wanted) store_->skip(1, now);
   const stream_seq seq = m.is_wanted ? store_message(m, now, out) : store_->totals().last;
   last_id_.clear();

@@ -109,6 +109,9 @@ public:
   const storage::stream_store& store() const { return *store_; }
   /// Call it after changing store() directly.
   void note_removals();
+  /// Another stream gives up its copy for a staged change, so even a lazy stream syncs that.
+  void demand_sync() { is_sync_demanded_ = true; }
+  bool take_sync_demand() { return std::exchange(is_sync_demanded_, false); }
   /// Bytes that are staged and not committed.
   std::uint64_t unwritten() const { return store_->totals().unwritten; }
   /// After a failure of the disk: goes on with what is stored there. `keeps_ids`: also with the ids
@@ -161,7 +164,7 @@ private:
   dedupe_table ids_;
   std::string last_id_;         // of the newest message, empty: it had none
   stream_seq last_unstamped_{}; // the later ones have their times from `clock_`
-  bool disk_is_full_ = false, drops_markers_ = false;
+  bool disk_is_full_ = false, drops_markers_ = false, is_sync_demanded_ = false;
   bool server_refused_ = false, account_refused_ = false;
   std::vector<std::string> warnings_;
   std::uint64_t generation_ = 0;
