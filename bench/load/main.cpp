@@ -19,7 +19,7 @@ constexpr std::string_view usage =
     R"(usage: troupe-load SCENARIO --port N [options]
 
 scenarios:  pub 1to1 4to4 fan16 fan1000 wild queue8 reqrep idle subs churn
-            handshake; of JetStream, for bench/streams: store get pull replay
+            handshake; of JetStream: store get pull replay paced
   --host ADDRESS     IPv4 address of the server (127.0.0.1)
   --port N           its port (4222)
   --pid N            its process, for CPU time and memory
@@ -40,6 +40,8 @@ scenarios:  pub 1to1 4to4 fan16 fan1000 wild queue8 reqrep idle subs churn
   --far-port P       subscribers and responders connect there: another server of the cluster
   --subject TEXT     JetStream: @ stands for the connection's number, # for a key
   --keys N           JetStream: keys are drawn below N (0: they count up)
+  --rate N           paced: publishes a second (1000)
+  --pull SUBJECT     paced: where to pull them, from a consumer without a backlog
   --seed N           seed of wild (1)
 )";
 
@@ -68,6 +70,8 @@ options parse_arguments(int argc, char** argv) {
       {"--storm", [&](const std::string& v) { opt.storm = unsigned(std::stoul(v)); }},
       {"--subject", [&](const std::string& v) { opt.subject = v; }},
       {"--keys", [&](const std::string& v) { opt.keys = std::stoull(v); }},
+      {"--rate", [&](const std::string& v) { opt.rate = std::stod(v); }},
+      {"--pull", [&](const std::string& v) { opt.pull = v; }},
       {"--seed", [&](const std::string& v) { opt.seed = std::stoull(v); }},
   };
   for (int i = 1; i < argc; ++i) {
@@ -93,6 +97,9 @@ options parse_arguments(int argc, char** argv) {
   if (opt.scenario.empty()) fail_usage("no scenario");
   if (opt.size < min_payload_bytes) fail_usage("--size must be 16 or more");
   if (opt.in_flight == 0 || opt.in_flight > 9999) fail_usage("--in-flight must be 1 to 9999");
+  if (!(opt.rate >= 1 && opt.rate <= 1e7)) fail_usage("--rate must be 1 to 10000000");
+  if (opt.scenario == "paced" && (opt.subject.empty() || opt.pull.empty()))
+    fail_usage("paced needs --subject and --pull");
   return opt;
 }
 
@@ -103,6 +110,7 @@ std::string run(const options& opt) {
   if (opt.scenario == "churn" || opt.scenario == "handshake") return run_churn(opt);
   if (opt.scenario == "store" || opt.scenario == "get") return run_stream_requests(opt);
   if (opt.scenario == "pull" || opt.scenario == "replay") return run_stream_pulls(opt);
+  if (opt.scenario == "paced") return run_stream_latency(opt);
   return run_throughput(opt);
 }
 

@@ -43,6 +43,9 @@ struct options {
   std::string subject;
   /// Keys are drawn below this number; 0: they count up.
   uint64_t keys = 0;
+  /// paced: publishes a second, and the subject for pull requests to a consumer without a backlog.
+  double rate = 1000;
+  std::string pull;
 };
 
 /// Each runs one scenario and returns the report line.
@@ -53,5 +56,6 @@ std::string run_subscriptions(const options& opt);
 std::string run_churn(const options& opt); // and "handshake"
 std::string run_stream_requests(const options& opt);
 std::string run_stream_pulls(const options& opt);
+std::string run_stream_latency(const options& opt);
 
 } // namespace troupe::bench
