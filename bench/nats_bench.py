@@ -1,4 +1,4 @@
-"""The benchmarks of the nats tool, and what they print. Used by headline, request and sync."""
+"""The benchmarks of the nats tool, and what they print. Used by report, request and sync."""
 
 import pathlib
 import re
@@ -46,7 +46,7 @@ class NatsBench:
                 "--msgs", str(messages), "--clients", str(clients)]
 
     def run(self, ports: int | list[int], words: str, messages: int, clients: int = 1) -> Result:
-        done = subprocess.run(self.command(ports, words, messages, clients), capture_output=True, text=True, check=False)
+        done = subprocess.run(self.command(ports, words, messages, clients), capture_output=True, text=True, check=False, timeout=PATIENCE)
         if done.returncode:
             raise SystemExit(f"nats bench {words} ended with {done.returncode}:\n{done.stderr}")
         return Result(figure(RATE, done.stdout), figure(MEDIAN, done.stdout))

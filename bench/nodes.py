@@ -1,9 +1,12 @@
-"""A local cluster, and two clients that measure what the load of others costs them. Used by storm and interest."""
+"""A local cluster, and two clients that measure what the load of others costs them."""
 
+import argparse
 import contextlib
 import json
 import multiprocessing
+import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import time
@@ -14,7 +17,8 @@ from typing import Any
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "wire"))
 from harness import RawClient, Server, free_port, wait_until  # noqa: E402
 
-__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "fresh", "print_head", "print_row", "stream_load"]
+__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "executable", "fresh", "print_head", "print_row", "run_load", "stream_load",
+           "table_row"]
 
 PATIENCE = 120
 
@@ -115,16 +119,31 @@ def cpu_seconds(pid: int) -> float:
     return time.clock_gettime(~pid << 3 | 2)  # as clock_getcpuclockid(3) makes it
 
 
-def stream_load(load: str, binary: str, scenario: str, subject: str, **flags: float) -> Any:
+def executable(name: str) -> str:
+    """An argument type: the absolute path of a program."""
+    if not (found := shutil.which(os.path.abspath(name)) or shutil.which(name)):
+        raise argparse.ArgumentTypeError(f"{name} is not an executable file")
+    return found
+
+
+def run_load(load: str, binary: str, scenario: str, **flags: float | str) -> Any:
     """The report of troupe-load, which is at `load`. `binary` names the server in an error."""
     words = [word for name, value in flags.items() for word in ("--" + name.replace("_", "-"), str(value))]
-    done = subprocess.run([load, scenario, "--subject", subject, *words], stdout=subprocess.PIPE, text=True)
+    done = subprocess.run([load, scenario, *words], stdout=subprocess.PIPE, text=True)
     assert done.returncode == 0, f"{binary}: {done.stdout}"
     return json.loads(done.stdout)
 
 
+def stream_load(load: str, binary: str, scenario: str, subject: str, **flags: float) -> Any:
+    return run_load(load, binary, scenario, subject=subject, **flags)
+
+
+def table_row(*cells: object) -> str:
+    return "| " + " | ".join(map(str, cells)) + " |"
+
+
 def print_row(*cells: object) -> None:
-    print("| " + " | ".join(map(str, cells)) + " |", flush=True)
+    print(table_row(*cells), flush=True)
 
 
 def print_head(*titles: str) -> None:

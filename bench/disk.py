@@ -1,0 +1,39 @@
+"""The disk below TMPDIR without a server, and the bytes that a process writes to disks."""
+
+import os
+import pathlib
+import statistics
+import tempfile
+import time
+
+BARE_SYNCS = 300
+
+
+def bare_sync(written_ahead: bool) -> float:
+    """The median of a write of 128 B and its fdatasync, in microseconds."""
+    block, spans = b"x" * 128, []
+    with tempfile.TemporaryFile(buffering=0) as file:
+        if written_ahead:
+            file.write(bytes(len(block) * BARE_SYNCS))
+        os.fsync(file.fileno())
+        for n in range(BARE_SYNCS):
+            began = time.perf_counter()
+            os.pwrite(file.fileno(), block, n * len(block))
+            os.fdatasync(file.fileno())
+            spans.append(time.perf_counter() - began)
+    return statistics.median(spans) * 1e6
+
+
+def disk_rate(mebibytes: int = 1000) -> float:
+    """MB a second of a plain write and its sync."""
+    with tempfile.TemporaryFile() as file:
+        block, began = os.urandom(2**20), time.monotonic()
+        file.writelines(block for _ in range(mebibytes))
+        file.flush()
+        os.fdatasync(file.fileno())
+        return mebibytes * len(block) / 1e6 / (time.monotonic() - began)
+
+
+def written_bytes(pid: int) -> int:
+    """A page counts each time that it becomes dirty, so the figure does not wait for the write-back."""
+    return int(pathlib.Path(f"/proc/{pid}/io").read_text().split("\nwrite_bytes:")[1].split()[0])

@@ -1,0 +1,78 @@
+"""The measuring tools of bench/: their arithmetic and their gates. No test here judges the server's speed."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from xml.etree import ElementTree
+
+BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(BENCH))
+
+from report_pages import chart, lines_of, tables  # noqa: E402
+
+# isort: split
+from harness.server import server_binary  # noqa: E402
+
+IS_RELEASE = os.environ.get("TROUPE_TEST_SLACK", "1") == "1"
+
+
+def python(*words):
+    return subprocess.run([sys.executable, "-B", *words], cwd=BENCH, capture_output=True, text=True)
+
+
+class Pages(unittest.TestCase):
+    def test_a_higher_rate_and_a_lower_latency_are_better(self):
+        lines = lines_of({"core": [[{"rate": 6}, {"rate": 2}]], "request": [[{"p50_us": 8}, {"p50_us": 2}]]})
+        self.assertEqual([line.ratios for line in lines], [[3], [0.25]])
+
+    def test_a_failed_run_gives_no_ratio(self):
+        lines = list(lines_of({"core": [[{}, {"rate": 2000}]]}))
+        self.assertIn("| - | 2,000 /s | - |", tables(lines, ["a", "b"]))
+        self.assertIn("no figure", ElementTree.fromstring(chart(lines, "a & b")).itertext())
+
+
+class SlowSync(unittest.TestCase):
+    def test_the_sync_of_a_child_waits(self):
+        with tempfile.NamedTemporaryFile() as file:
+            done = python("-c", "import slow_sync, subprocess, time; slow_sync.delay_syncs(0.5); began = time.monotonic();"
+                                f"subprocess.run(['sync', '-d', {file.name!r}], check=True); print(time.monotonic() - began)")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertGreaterEqual(float(done.stdout), 0.5)
+
+    def test_a_file_that_syncs_by_itself_is_refused(self):
+        done = python("-c", "import os, slow_sync; os.open(os.devnull, os.O_DSYNC); slow_sync.refuse_undelayed(os.getpid())")
+        self.assertIn("cannot be delayed", done.stderr)
+
+
+@unittest.skipUnless(IS_RELEASE, "sanitizers do not run under a tracer")
+class Gates(unittest.TestCase):
+    def expect(self, done, code, text):
+        self.assertIn(text, done.stdout, done.stderr)
+        self.assertEqual(done.returncode, code)
+
+    @unittest.skipUnless(shutil.which("strace"), "needs strace")
+    def test_calls(self):
+        for gate, code, text in (("3", 1, "is missed"), ("10000", 0, "is met")):
+            done = python("calls", server_binary(), "--messages", "50", "--gate", gate)
+            if "could not attach" in done.stderr:
+                self.skipTest(done.stderr)
+            self.expect(done, code, text)
+
+    @unittest.skipUnless(shutil.which("valgrind"), "needs valgrind")
+    def test_instructions_repeat_and_a_loss_misses_the_gate(self):
+        values = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "values.json")
+        command = ["instructions", server_binary(), "--scenes", "publish", "--values", values]
+        self.expect(python(*command, "--record"), 0, "publish")
+        self.expect(python(*command), 0, "is met")
+        values.write_text(json.dumps({system: {"publish": scenes["publish"] / 1.06} for system, scenes in json.loads(values.read_text()).items()}))
+        self.expect(python(*command), 1, "is missed: publish")
+
+
+if __name__ == "__main__":
+    unittest.main()
