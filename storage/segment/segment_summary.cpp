@@ -1,6 +1,7 @@
 #include "storage/segment/segment_summary.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "protocol/compress/crc32c.hpp"
@@ -16,15 +17,19 @@ constexpr std::string_view summary_magic{"TRPIDX\r\n\1\0\1\0", 12};
 
 class segment_scan {
 public:
-  segment_scan(std::string& bytes, const segment_file& segment, const data_key* key)
-      : bytes_(bytes), segment_(segment), key_(segment.has_encrypted_records() ? key : nullptr),
-        walk_(bytes, segment.header) {
+  segment_scan(const segment_file& segment, const data_key* key)
+      : segment_(segment), key_(segment.has_encrypted_records() ? key : nullptr),
+        walk_({}, segment.header) {
     out_.marks = {segment.header.first, {}, segment.header.last_time};
     out_.newest = segment.header.last_time;
   }
 
-  result<segment_summary> run() {
+  /// The part of the file from `offset` on; a frame begins at its byte `first`.
+  result<void> add(std::span<char> bytes, uint64_t offset, size_t first) {
     using format::record_kind;
+    bytes_ = bytes;
+    base_ = offset;
+    walk_ = segment_walk({bytes.data(), bytes.size()}, segment_.header.salt, first);
     while (walk_.next()) {
       if (walk_.what == segment_walk::item::frame_end) {
         advance(walk_.frame->next);
@@ -40,9 +45,13 @@ public:
                                             + ": the file has records that this release does not "
                                               "know; a newer one wrote it"};
       if (!is_record || !add_record())
-        out_.damage.push_back({walk_.offset, walk_.bytes.size(), walk_.claimed, {}});
+        out_.damage.push_back({base_ + walk_.offset, walk_.bytes.size(), walk_.claimed, {}});
     }
-    out_.end = walk_.end();
+    out_.end = base_ + walk_.end();
+    return {};
+  }
+
+  segment_summary finish() {
     join_ranges(out_.removed);
     join_ranges(out_.erased);
     encode_subjects();
@@ -113,14 +122,15 @@ private:
   bool add_message(format::record& record) {
     const message_view& message = record.message;
     const uint64_t distance = message.sequence - segment_.header.first;
-    if (distance > UINT32_MAX || walk_.offset >= segment_index::max_offset
+    if (distance > UINT32_MAX || base_ + walk_.offset >= segment_index::max_offset
         || !format::open_message(record, &bytes_[walk_.offset], key_))
       return false;
     const bool has_headers = !message.headers.empty();
     out_.newest = std::max(out_.newest, message.time);
     if (has_headers) out_.newest_with_headers = std::max(out_.newest_with_headers, message.time);
     const auto number = static_cast<uint32_t>(messages_.size());
-    messages_.push_back({static_cast<uint32_t>(distance), static_cast<uint32_t>(walk_.offset),
+    messages_.push_back({static_cast<uint32_t>(distance),
+                         static_cast<uint32_t>(base_ + walk_.offset),
                          static_cast<uint32_t>(2 * record.size + (has_headers ? 1 : 0)), 0});
     if (!runs_.empty() && name_of(runs_.back()) == message.subject) {
       link(std::exchange(runs_.back().last, number), number);
@@ -172,7 +182,8 @@ private:
     }
   }
 
-  std::string& bytes_;
+  std::span<char> bytes_;
+  uint64_t base_ = 0; // their offset in the file
   const segment_file& segment_;
   const data_key* key_;
   segment_walk walk_;
@@ -182,6 +193,16 @@ private:
   std::vector<subject_run> runs_;
   std::string names_;
 };
+
+/// The bytes of the frames at the front that end within `bytes`.
+size_t whole_frames_in(std::string_view bytes, uint64_t salt) {
+  size_t end = 0;
+  while (const auto frame = format::decode_frame(bytes.substr(end), salt)) {
+    if (frame->body_bytes > bytes.size() - end - format::frame_bytes) break;
+    end += format::frame_bytes + frame->body_bytes;
+  }
+  return end;
+}
 
 /// Ties a summary to one life of one segment.
 std::string summary_head(const segment_file& segment) {
@@ -197,7 +218,26 @@ std::string summary_head(const segment_file& segment) {
 
 result<segment_summary> scan_segment(std::string& bytes, const segment_file& segment,
                                      const data_key* key) {
-  return segment_scan{bytes, segment, key}.run();
+  segment_scan scan{segment, key};
+  if (auto done = scan.add(bytes, 0, segment.header.bytes); !done) return done.error();
+  return scan.finish();
+}
+
+result<segment_summary> scan_plain_segment(file& from, const segment_file& segment,
+                                           const data_key* key, size_t window_bytes) {
+  segment_scan scan{segment, key};
+  std::string window;
+  for (uint64_t at = std::min<uint64_t>(segment.header.bytes, segment.size);;) {
+    window.resize(std::min<uint64_t>(window_bytes, segment.size - at));
+    const auto got = from.read_at(window.data(), window.size(), at, wait_mode::may_wait);
+    if (!got) return got.error();
+    const bool is_last = *got < window_bytes;
+    const size_t size = is_last ? *got : whole_frames_in(window, segment.header.salt);
+    if (auto done = scan.add({window.data(), size}, at, 0); !done) return done.error();
+    if (is_last) return scan.finish();
+    if (size == 0) window_bytes *= 2; // for a large frame; at a damaged head up to all the rest
+    at += size;
+  }
 }
 
 std::string encode_summary(const segment_summary& summary, const segment_file& segment,

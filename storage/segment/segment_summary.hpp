@@ -3,7 +3,7 @@
 // A start merges the summaries of all segments. That of a full, intact segment is kept in
 // `<n>.idx`; the file is a cache, and the segment is scanned if it is missing, stale or damaged.
 //
-// Pure. Safe on any bytes.
+// Safe on any bytes.
 #pragma once
 
 #include <cstddef>
@@ -53,6 +53,9 @@ struct segment_summary {
 /// Decrypts `bytes` in place. `unsupported` if a newer release wrote the segment.
 result<segment_summary> scan_segment(std::string& bytes, const segment_file& segment,
                                      const data_key* key);
+/// The same for a file that is not compressed, through a small buffer. Waits for the disk.
+result<segment_summary> scan_plain_segment(file& from, const segment_file& segment,
+                                           const data_key* key, size_t window_bytes = 512 << 10);
 
 std::string encode_summary(const segment_summary& summary, const segment_file& segment,
                            const data_key* key);

@@ -15,7 +15,10 @@ namespace troupe::storage {
 class segment_walk {
 public:
   segment_walk(std::string_view segment, const format::segment_header& header)
-      : all_(segment), salt_(header.salt), at_(header.bytes) {}
+      : segment_walk(segment, header.salt, header.bytes) {}
+  /// A part of a segment, with a frame at its byte `first`.
+  segment_walk(std::string_view part, uint64_t salt, size_t first)
+      : all_(part), salt_(salt), at_(first) {}
 
   /// Moves to the next item. False if nothing but zeros follows.
   bool next();

@@ -44,13 +44,21 @@ public:
   }
 
 private:
+  result<segment_summary> scan(const segment_file& segment) const {
+    if (segment.is_compressed()) {
+      auto bytes = load_segment(files_, segment);
+      return bytes ? scan_segment(*bytes, segment, files_.key.get()) : bytes.error();
+    }
+    const auto opened = files_.system->open(segment.path);
+    return opened ? scan_plain_segment(**opened, segment, files_.key.get()) : opened.error();
+  }
+
   /// Without a sync: a torn summary is not used.
   result<void> write(uint64_t number, std::vector<segment_damage>& damage) const {
     const auto file = find_segment(files_, number);
     if (!file) return file.error();
-    auto bytes = load_segment(files_, *file);
-    if (!bytes) return bytes.error();
-    const auto summary = scan_segment(*bytes, *file, files_.key.get());
+    const auto summary = scan(*file);
+    if (!summary && summary.error().code != errc::unsupported) return summary.error();
     if (summary) damage = summary->damage;
     if (!summary || !file->has_header || !summary->damage.empty())
       return error{errc::malformed, file->path + " is damaged"};
