@@ -42,9 +42,7 @@ def delay_syncs(seconds: float) -> None:
     ours, theirs = socket.socketpair()
     with ours, theirs:
         multiprocessing.get_context("fork").Process(target=_hold, args=(theirs, seconds), daemon=True).start()
-        # `intercept` builds its filter from this table. The holder has been forked with the whole one, for the names.
-        syscalls._NUMBERS = tuple(syscalls._NUMBERS[syscalls._NAMES.index(name)] for name in HELD)
-        syscalls.intercept(ours)
+        syscalls.intercept(ours, HELD)
 
 
 def refuse_undelayed(pid: int) -> None:

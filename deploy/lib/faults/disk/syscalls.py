@@ -65,10 +65,11 @@ def check_support() -> None:
         raise Problem(f"{NEEDS}. This is {platform.release()} on {platform.machine()}")
 
 
-def intercept(parent: socket.socket) -> None:
+def intercept(parent: socket.socket, names: tuple[str, ...] = _NAMES) -> None:
     """Call it in the child, before exec. The parent gets the descriptor for `receive`."""
-    steps = [(_LOAD, 0, 0, 4), (_JUMP_IF_EQUAL, 0, len(_NUMBERS) + 1, _ARCH), (_LOAD, 0, 0, 0),
-             *((_JUMP_IF_EQUAL, len(_NUMBERS) - i, 0, number) for i, number in enumerate(_NUMBERS)),
+    numbers = [_NUMBERS[_NAMES.index(name)] for name in names]
+    steps = [(_LOAD, 0, 0, 4), (_JUMP_IF_EQUAL, 0, len(numbers) + 1, _ARCH), (_LOAD, 0, 0, 0),
+             *((_JUMP_IF_EQUAL, len(numbers) - i, 0, number) for i, number in enumerate(numbers)),
              (_RETURN, 0, 0, _ALLOW), (_RETURN, 0, 0, _NOTIFY)]
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
     _libc.prctl(_PR_SET_NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0)))
