@@ -8,6 +8,7 @@
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
+#include "storage/segment/segment_summary.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
 
@@ -109,6 +110,23 @@ TEST_CASE_METHOD(counted_store, "store: a start reads summaries instead of full 
   CHECK(store->subject("k.7")->messages == 2);
   for (uint64_t i = 0; i < 60'000; i += 7)
     REQUIRE(store->last("k." + std::to_string(i)) == stream_seq{i + 2});
+}
+
+TEST_CASE_METHOD(counted_store, "store: a scan in windows finds what a scan of the whole does") {
+  for (int i = 0; i < 100; ++i)
+    fill(i % 17);
+  const segment_file segment = *find_segment({&files, "s", nullptr}, 1);
+  std::mt19937 random(1);
+  for (int flips = 0; flips < 100; ++flips) {
+    std::string bytes = *read_file(files, segment.path);
+    const segment_summary whole = *scan_segment(bytes, segment, nullptr);
+    const segment_summary parts =
+        *scan_plain_segment(**files.open(segment.path), segment, nullptr, 1 + random() % 20'000);
+    REQUIRE((encode_summary(parts, segment, nullptr) == encode_summary(whole, segment, nullptr)));
+    REQUIRE(std::ranges::equal(parts.damage, whole.damage, {}, &segment_damage::offset,
+                               &segment_damage::offset));
+    files.flip(segment.path, random());
+  }
 }
 
 TEST_CASE_METHOD(counted_store, "store: damage to a summary costs nothing, behind one a message") {
