@@ -1,6 +1,7 @@
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "protocol/base64.hpp"
@@ -150,6 +151,15 @@ result<foreign_server> read_foreign_server(std::string_view json) {
       std::string(root.at("/server/name").text()), std::string(root.at("/server/ver").text()),
       bounded_number(root.at("/data/connections")), bounded_number(root.at("/data/leafnodes")),
       root.at("/data/gateway/gateways").items().size()};
+}
+
+result<std::vector<std::string>> read_foreign_routes(std::string_view json) {
+  const api_response root(json);
+  if (const auto ok = root.outcome(); !ok) return ok.error();
+  std::set<std::string> ids;
+  for (const json_value one : root.at("/data/routes").items())
+    ids.emplace(one["remote_id"].text());
+  return std::vector<std::string>(ids.begin(), ids.end());
 }
 
 result<std::vector<std::string>> read_foreign_accounts(std::string_view json) {

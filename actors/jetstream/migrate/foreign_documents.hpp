@@ -63,6 +63,8 @@ result<std::vector<foreign_consumer>> read_foreign_consumers(const page_source& 
 result<foreign_message> read_foreign_message(std::string_view json);
 /// From VARZ.
 result<foreign_server> read_foreign_server(std::string_view json);
+/// From ROUTEZ: the ids of the servers, each once.
+result<std::vector<std::string>> read_foreign_routes(std::string_view json);
 /// From JSZ.
 result<std::vector<std::string>> read_foreign_accounts(std::string_view json);
 

@@ -91,6 +91,7 @@ private:
                                       go_quote(one.name)));
     if (!run_.node.reaches_origin())
       return error{errc::unavailable, "this server has no route to a nats-server with JetStream"};
+    if (auto ok = await_routes(); !ok) return ok;
     const link_census_ptr census = run_.node.shared().census();
     for (const auto& [id, border] : census->borders)
       if (border != api_border::own_gates)
@@ -114,6 +115,35 @@ private:
     result<T> out = answer ? read(*answer) : answer.error();
     if (out) return out;
     return error{out.error().code, "server " + id + ": " + out.error().context};
+  }
+
+  /// The survey would miss the clients of a nats-server to which this server has no route.
+  result<void> await_routes() {
+    std::set<std::string> unknown;
+    link_census_ptr census = run_.node.shared().census();
+    for (const auto& [id, border] : census->borders) {
+      if (border != api_border::migrating) continue;
+      const auto peers = ask_server(id, ".ROUTEZ", "", read_foreign_routes);
+      if (!peers) return peers.error();
+      unknown.insert(peers->begin(), peers->end());
+    }
+    unknown.erase(run_.port.identity().server_id);
+    settles([&] {
+      census = run_.node.shared().census();
+      std::erase_if(unknown, [&](const std::string& id) { return census->borders.contains(id); });
+      for (const observe::jetstream_peer& peer : census->jetstream_peers)
+        unknown.erase(peer.server_id);
+      return unknown.empty();
+    });
+    // The census names no Troupe server without JetStream.
+    for (const std::string& id : unknown)
+      if (!ask_server(id, ".VARZ", "", read_foreign_server) && !is_interrupted())
+        is_blocked_ |= !run_.accepts(
+            {}, {},
+            fmt::format("server {} does not answer this one, so its clients are unknown. Connect "
+                        "them by a route",
+                        go_quote(id)));
+    return {};
   }
 
   /// Messages from leaf nodes and gateways pass no guard.
