@@ -41,7 +41,9 @@ result<void> disk_reserve::extend(uint64_t size, uint64_t given_back) {
     return opened.error();
   }
   if (auto done = (*opened)->allocate(size_, size - size_); !done) return done;
-  for (uint64_t at = size_; at < size; at += step_bytes_)
+  // A test for room, which gives bytes back, has to write in any case.
+  const bool is_reserved = given_back == 0 && (*opened)->has_reserved(size);
+  for (uint64_t at = size_; at < size && !is_reserved; at += step_bytes_)
     if (auto done = write_part(**opened, at, spare_noise(at, step_bytes_)); !done) return done;
   size_ = size - given_back;
   return given_back > 0 ? (*opened)->truncate(size_) : result<void>{};

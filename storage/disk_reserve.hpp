@@ -1,7 +1,7 @@
 // The file `spare`: space that the store holds back, and gives up when the disk is full. Removals,
 // acks and compaction then have room to free more.
 //
-// The file is written, since `fallocate` reserves nothing on btrfs, ZFS and NFS 3. It has 1 MiB and
+// It is written where `fallocate` may reserve nothing, as on btrfs, ZFS and NFS 3. It has 1 MiB and
 // half the size of the streams, up to 33 MiB: enough for the copy of one segment.
 //
 // Any thread that may wait; is_full() on any.

@@ -47,6 +47,8 @@ public:
   static constexpr size_t page_bytes = 4096;
   /// Makes sure that this part of the file has its space on the disk. The file may grow by zeros.
   virtual result<void> allocate(uint64_t offset, uint64_t size) = 0;
+  /// True only if `allocate` is known to have taken so many bytes from the volume.
+  virtual bool has_reserved(uint64_t /*size*/) { return false; }
   virtual result<void> truncate(uint64_t size) = 0;
   virtual result<uint64_t> size() = 0;
 };

@@ -134,11 +134,12 @@ public:
     if (!direct_) direct_ = std::make_unique<direct_tail>(*this, path_);
     // Each change between the two ways costs a read or the eviction of cached pages.
     constexpr unsigned many_in_a_row = 8;
-    small_appends_ = bytes <= direct_tail::most_bytes ? small_appends_ + 1 : 0;
-    if (small_appends_ < many_in_a_row || !direct_->is_usable())
+    if (std::exchange(appended_end_, offset + bytes) != offset) appends_in_a_row_ = 0;
+    if ((++appends_in_a_row_ < many_in_a_row && bytes < write_back_bytes) || !direct_->is_usable())
       return file::append_durably(pieces, offset);
     const timed_sync timed;
-    if (direct_->append(pieces, offset)) on_change(offset, offset + bytes);
+    if (direct_->append(pieces, bytes, offset)) on_change(offset, offset + bytes);
+    else if (direct_->has_failed()) return failure("writing", path_, EIO);
     else if (auto done = write_at(pieces, offset); !done) return done;
     const auto synced = flush();
     return synced ? synced : error{errc::io_failed, synced.error().context};
@@ -152,6 +153,15 @@ public:
     if (done != 0 && errno != EOPNOTSUPP && errno != ENOSYS && errno != EINVAL)
       return failure("allocating space for", path_);
     return {};
+  }
+
+  bool has_reserved(uint64_t size) override {
+    struct statfs volume {};
+    struct stat about {};
+    return ::fstatfs(own_.fd, &volume) == 0
+           && (volume.f_type == EXT4_SUPER_MAGIC || volume.f_type == XFS_SUPER_MAGIC)
+           && ::fstat(own_.fd, &about) == 0
+           && std::cmp_greater_equal(std::min(about.st_size, about.st_blocks * S_BLKSIZE), size);
   }
 
   result<void> truncate(uint64_t size) override {
@@ -231,7 +241,7 @@ private:
   std::string path_;
   std::shared_ptr<blind_reads> blind_;
   std::unique_ptr<direct_tail> direct_;
-  uint64_t small_appends_ = 0;
+  uint64_t appended_end_ = 0, appends_in_a_row_ = 0;
   std::atomic<bool> never_waits_{false};
   std::once_flag has_id_;
   read_cache::file_id id_;

@@ -139,15 +139,15 @@ TEST_CASE("file_system: durable appends and other writes of any size give the sa
   const temporary_directory root;
   posix_file_system files;
   const std::shared_ptr<file> log = *files.create(root.path + "/log");
-  std::string wanted(8 << 20, '\0');
+  std::string wanted(32 << 20, '\0');
   REQUIRE(log->truncate(wanted.size()));
   std::mt19937 random(1);
   for (size_t end = 0, n = 0; n < 300; ++n) {
-    std::string bytes(1 + random() % (n % 50 == 49 ? 700'000 : 9000), '\0');
+    std::string bytes(1 + random() % (n % 50 == 49 ? 4'700'000 : 9000), '\0');
     std::ranges::generate(bytes, [&] { return static_cast<char>(random()); });
     const size_t cut = random() % bytes.size();
     const iovec pieces[]{{bytes.data(), cut}, {&bytes[cut], bytes.size() - cut}};
-    REQUIRE((n % 7 == 6 ? log->write_at(pieces, end) : log->append_durably(pieces, end)));
+    REQUIRE((n % 33 == 16 ? log->write_at(pieces, end) : log->append_durably(pieces, end)));
     if (n % 3 == 0) REQUIRE((*read_part(*log, end, bytes.size()) == bytes));
     wanted.replace(end, bytes.size(), bytes);
     end += bytes.size();
