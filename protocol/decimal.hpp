@@ -43,13 +43,13 @@ constexpr size_t decimal_bytes(uint64_t v) {
     return 1;
   }
   if (v < 1000) {
-    const uint64_t hundreds = v / 100;
+    const uint64_t hundreds = static_cast<uint32_t>(v) / 100;
     *out = static_cast<char>('0' + hundreds);  // overwritten where there are none
     std::memcpy(out + (hundreds != 0), &detail::digits.at[2 * (v - 100 * hundreds)], 2);
     return 2 + (hundreds != 0);
   }
   if (v < 10000) {
-    const uint64_t hundreds = v / 100;
+    const uint64_t hundreds = static_cast<uint32_t>(v) / 100;
     std::memcpy(out, &detail::digits.at[2 * hundreds], 2);
     std::memcpy(out + 2, &detail::digits.at[2 * (v - 100 * hundreds)], 2);
     return 4;

@@ -17,7 +17,7 @@ bool has_word_separator(std::string_view text);
 
 /// True for an empty text too: lines leave it out.
 [[gnu::always_inline]] inline bool is_line_word(std::string_view text) {
-  return !has_blank_or_control(text) || !has_word_separator(text);
+  return text.empty() || !has_blank_or_control(text) || !has_word_separator(text);
 }
 
 /// For free text at the end of a line: its line ends become blanks.

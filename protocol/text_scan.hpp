@@ -3,6 +3,10 @@
 // Pure and inline: every message is read with it. Views point into the input.
 #pragma once
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 #include <algorithm>
 #include <bit>
 #include <cstddef>
@@ -27,6 +31,10 @@ template <class Word>
   Word word;
   std::memcpy(&word, at, sizeof word);
   return word;
+}
+
+[[gnu::always_inline]] inline bool is_crlf_at(const char* at) {
+  return load_word<uint16_t>(at) == load_word<uint16_t>("\r\n");
 }
 
 /// All bytes of a text of 1 to 8, some of them twice.
@@ -57,7 +65,14 @@ template <class Word>
 }
 
 /// First byte at or after `p` that is a blank or a control character; `end` if there is none.
-inline const char* find_token_end(const char* p, const char* end) {
+[[gnu::always_inline]] inline const char* find_token_end(const char* p, const char* end) {
+#ifdef __SSE2__
+  for (; end - p >= 16; p += 16) {
+    const __m128i above_blank = _mm_subs_epu8(load_word<__m128i>(p), _mm_set1_epi8(' '));
+    const int hits = _mm_movemask_epi8(_mm_cmpeq_epi8(above_blank, _mm_setzero_si128()));
+    if (hits != 0) return p + std::countr_zero(static_cast<unsigned>(hits));
+  }
+#else
   if constexpr (std::endian::native == std::endian::little) {
     while (end - p >= 8) {
       const uint64_t hits = blanks_and_controls_in(load_word<uint64_t>(p));
@@ -65,6 +80,7 @@ inline const char* find_token_end(const char* p, const char* end) {
       p += 8;
     }
   }
+#endif
   while (p != end && static_cast<unsigned char>(*p) > ' ')
     ++p;
   return p;
@@ -95,7 +111,7 @@ inline const char* read_sizes(const char* p, const char* end, size_t& header, si
     ++p;
   }
   p = read_size(p, end, total);
-  return p != nullptr && end - p >= 2 && p[0] == '\r' && p[1] == '\n' ? p : nullptr;
+  return p != nullptr && end - p >= 2 && is_crlf_at(p) ? p : nullptr;
 }
 
 /// A size as Go reads it: 1 to 9 digits and nothing else, otherwise -1.

@@ -6,6 +6,7 @@
 #include "actors/routing/handover_order.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
+#include "protocol/text_scan.hpp"
 
 namespace troupe::links {
 namespace {
@@ -49,7 +50,9 @@ source_kinds receivers_behind(link_kind from, std::string_view subject) {
   switch (from) {
   case link_kind::route: // the peer has its own routes, gateways and uplinks
     return kinds(source_kind::reactor, source_kind::leaf)
-           | (subject.starts_with("_R_.") ? kinds(source_kind::hub) : 0);
+           | (is_same_text({subject.data(), std::min<size_t>(subject.size(), 4)}, "_R_.")
+                  ? kinds(source_kind::hub)
+                  : 0);
   case link_kind::leaf:
     return everybody;
   case link_kind::hub: // each peer has its own uplink

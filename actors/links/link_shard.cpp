@@ -259,7 +259,7 @@ void link_shard::take_batch(const routing::delivery_batch& batch) {
     p.how.receivers = other_servers;
     p.how.queues = how.queues;
     p.how.hops = how.hops;
-    p.has_stamps = stamps_.take(p.how);
+    p.has_stamps = !how.queues.empty() && stamps_.take(p.how);
     p.how.from_leaf = !m.by_service && came_by_leaf_connection(m.producer);
     // What reaches a link counts as taken, as in nats-server.
     const bool taken = m.is_diverted ? take_diverted(p) : route(p);

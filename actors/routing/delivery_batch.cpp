@@ -73,6 +73,10 @@ void delivery_batch::append_record(const message& m, bool plain, uint8_t hops,
   bytes_ += static_cast<int64_t>(total);
 }
 
+[[gnu::flatten]] void delivery_batch::append(const message& m, bool plain, bool wants_untaken) {
+  append_record(m, plain, 0, {}, wants_untaken);
+}
+
 void delivery_batch::add_escort(const message& m) {
   escort e{messages_, nullptr, nullptr};
   if (m.trace) {

@@ -39,9 +39,7 @@ public:
   delivery_batch& operator=(const delivery_batch&) = delete;
 
   /// `wants_untaken`: the target tells the producer when nobody takes it there.
-  void append(const message& m, bool plain, bool wants_untaken = false) {
-    append_record(m, plain, 0, {}, wants_untaken);
-  }
+  void append(const message& m, bool plain, bool wants_untaken = false);
   void append(const message& m, const remote_delivery& how, bool wants_untaken = false) {
     append_record(m, how.plain, how.hops, how.queues, wants_untaken);
   }
@@ -116,9 +114,9 @@ private:
     if (static_cast<size_t>(limit_ - write_) < n) next_block(n);
     return std::exchange(write_, write_ + n);
   }
-  void next_block(size_t n);
+  [[gnu::noinline]] void next_block(size_t n);
   const char* end_of(const block& b) const { return &b == &blocks_.back() ? write_ : b.end; }
-  void add_escort(const message& m);
+  [[gnu::noinline]] void add_escort(const message& m);
   static message decode(const char*& at, remote_delivery& how);
   static const char* decode_queues(const char* p, const char* end, remote_delivery& how);
 

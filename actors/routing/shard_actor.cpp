@@ -159,19 +159,30 @@ bool shard_actor::publish_private(const message& m, producer* from, const reques
   return is_taken;
 }
 
+// These two keep their copies of a message off the stack of each publish.
+[[gnu::noinline]] bool shard_actor::publish_diverted(const message& m, producer* from,
+                                                     const request_chain* chain) {
+  message diverted = m;
+  diverted.is_diverted = true;
+  forward(diverted, uint64_t{1} << links_place_, from, false);
+  if (links_ && links_->imports.may_serve(m.subject)) serve(m, from, chain);
+  return true;
+}
+
+/// Neither the reactors here nor those of the service know what became of it at the others.
+[[gnu::noinline]] bool shard_actor::publish_watched(const message& m, uint64_t plain_targets,
+                                                    producer* from, const request_chain* chain) {
+  return publish_to_services(watched_message(m), plain_targets, false, from, chain);
+}
+
 bool shard_actor::publish_parsed(const message& m, producer* from, const request_chain* chain) {
   if (guard_ != nullptr && guard_->takes(m)) [[unlikely]]
     return true;
   if (queue_target_set_) [[unlikely]]
     forget_queue_targets();
   const match_result& r = core_.match(m.subject);
-  if (r.remote_plain >> links_place_ > 1) [[unlikely]] {
-    message diverted = m;
-    diverted.is_diverted = true;
-    forward(diverted, uint64_t{1} << links_place_, from, false);
-    if (links_ && links_->imports.may_serve(m.subject)) serve(m, from, chain);
-    return true;
-  }
+  if (r.remote_plain >> links_place_ > 1) [[unlikely]]
+    return publish_diverted(m, from, chain);
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues)
     delivered |= is_publish_group(q.name) ? publish_to_stream(r, q, m) : deliver_queue(q, m, 0);
@@ -182,8 +193,7 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   if (links_ && links_->imports.may_serve(m.subject)) [[unlikely]] {
     if (!m.wants_untaken || delivered)
       return publish_to_services(m, r.remote_plain, delivered, from, chain);
-    // Neither the reactors here nor those of the service know what became of it at the others.
-    return publish_to_services(watched_message(m), r.remote_plain, false, from, chain);
+    return publish_watched(m, r.remote_plain, from, chain);
   }
   if (m.watch && delivered) [[unlikely]]
     m.watch->took();
@@ -504,7 +514,7 @@ void shard_actor::send_batch(reactor_index target) {
 /// A message that cannot be delivered is left out: the shard, and what else came, stay.
 void shard_actor::take_batch(delivery_batch& batch) {
   const nanos began = steady_now();
-  batch.for_each([this](const message& m, const remote_delivery& how) {
+  batch.for_each([this](const message& m, const remote_delivery& how) __attribute__((always_inline)) {
     try {
       take_message(m, how);
     } catch (const std::exception& e) {

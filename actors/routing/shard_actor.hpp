@@ -186,6 +186,9 @@ private:
   void publish_gathered();
   void remove_expired();
   void forget_expired(const subscription* sub);
+  bool publish_diverted(const message& m, producer* from, const request_chain* chain);
+  bool publish_watched(const message& m, uint64_t plain_targets, producer* from,
+                       const request_chain* chain);
   bool publish_to_services(const message& m, uint64_t plain_targets, bool delivered, producer* from,
                            const request_chain* chain);
 

@@ -106,6 +106,10 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
 
 // -- routing ---------------------------------------------------------------------------------------
 
+[[gnu::noinline]] static bool may_need_marks(const routing::message& m) {
+  return may_be_consumer_call(m.subject) || (m.header_bytes > 0 && claimed_origin(m.headers()));
+}
+
 bool client_connection::publish(const op& o) {
   const routing::message m{.subject = o.subject,
                            .reply = o.reply,
@@ -117,11 +121,8 @@ bool client_connection::publish(const op& o) {
                            .hurry = client_.pacing.hurry(),
                            .origin = this,
                            .trace = trace_.get()};
-  const bool delivered = client_.access.is_restricted()
-                                 && (may_be_consumer_call(o.subject)
-                                     || (o.header_bytes > 0 && claimed_origin(m.headers())))
-                             ? route_with_marks(m)
-                             : route(m);
+  const bool delivered =
+      client_.access.is_restricted() && may_need_marks(m) ? route_with_marks(m) : route(m);
   home().run_early_flushes();
   return delivered;
 }

@@ -48,8 +48,8 @@ size_t control_line_bound(op_kind kind, const parser_limits& limits) {
 inline void finish_pub(std::string_view in, size_t body, size_t size, op& out) {
   const size_t end = body + size;
   if (in.size() >= end + crlf_bytes) [[likely]] {
-    if (in[end] != '\r' || in[end + 1] != '\n') return fail(violation::unknown_op, out);
-    out.payload = in.substr(body, size);
+    if (!is_crlf_at(&in[end])) return fail(violation::unknown_op, out);
+    out.payload = {in.data() + body, size};
     return finish(op_kind::pub, end + crlf_bytes, out);
   }
   if (in.size() > end && in[end] != '\r') return fail(violation::unknown_op, out);

@@ -84,7 +84,7 @@ namespace detail {
 } // namespace detail
 
 /// The line of an RMSG, HMSG or LMSG; payload and CRLF follow from the caller.
-inline size_t write_peer_message_line(char* out, const peer_message& m) {
+[[gnu::always_inline]] inline size_t write_peer_message_line(char* out, const peer_message& m) {
   const bool headers = !m.origin.empty() || m.header_bytes != 0;
   char* p = detail::copy_short(out, "RMSG ");
   if (headers) *out = m.origin.empty() ? 'H' : 'L';

@@ -26,5 +26,6 @@ endforeach()
 
 # Packs everything once, and starts three machines.
 set_tests_properties(service.package PROPERTIES TIMEOUT 300 COST ${TROUPE_LONG_TEST})
+set_tests_properties(service.bench PROPERTIES TIMEOUT 300) # servers under valgrind
 
 troupe_select_tests()

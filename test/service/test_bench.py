@@ -1,4 +1,4 @@
-"""The measuring tools of bench/: their arithmetic and their gates. No test here judges the server's speed."""
+"""The measuring tools of bench/: their arithmetic and their gates. Only the count of instructions judges the server."""
 
 import json
 import os
@@ -63,6 +63,17 @@ class Gates(unittest.TestCase):
             if "could not attach" in done.stderr:
                 self.skipTest(done.stderr)
             self.expect(done, code, text)
+
+    @unittest.skipUnless(shutil.which("valgrind"), "needs valgrind")
+    def test_core_messages_cost_the_recorded_instructions(self):
+        cache = pathlib.Path(server_binary()).with_name("CMakeCache.txt")
+        settings = cache.read_text() if cache.exists() else ""
+        if "\nCMAKE_CXX_FLAGS:STRING=\n" not in settings or "gcc-ar-12\n" not in settings:
+            self.skipTest("the values are those of g++ 12 without further flags")
+        done = python("instructions", server_binary(), "--messages", "40000")
+        if "lacks values" in done.stderr:
+            self.skipTest(done.stderr)
+        self.expect(done, 0, "is met")
 
     @unittest.skipUnless(shutil.which("valgrind"), "needs valgrind")
     def test_instructions_repeat_and_a_loss_misses_the_gate(self):
