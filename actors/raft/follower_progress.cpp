@@ -1,6 +1,7 @@
 #include "actors/raft/follower_progress.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace troupe::raft {
@@ -34,6 +35,10 @@ bool follower_progress::is_following(const member_context& context) const {
 
 bool follower_progress::may_lead(const member_context& context) const {
   return is_active(context) && !is_receiving_ && context.log.members().is_voter(node_);
+}
+
+bool follower_progress::is_ahead_of(const follower_progress& other) const {
+  return std::tie(acked_, other.acked_at_, node_) > std::tie(other.acked_, acked_at_, other.node_);
 }
 
 void follower_progress::probe_from(log_index next) {
@@ -90,6 +95,7 @@ void follower_progress::on_answer(const member_context& context, const append_an
                                   core_time now) {
   const log_tail& tail = context.log.tail();
   round_ = std::max(round_, answer.round);
+  if (answer.acked > acked_) acked_at_ = now;
   take_ack(answer.acked);
   for (auto sent = unacked_.begin(); sent != unacked_.end() && sent->last <= answer.matched; ++sent)
     sent->ticket.reset();
@@ -235,8 +241,26 @@ void follower_progress::read_on(member_context& context) {
   if (is_granted) cursor_.fetch(context, node_, next_);
 }
 
+// The entries rather leave with a new batch: all followers then race, and the fastest ones get the
+// next batches at once.
+bool follower_progress::defer(const member_context& context, const leader_facts& facts,
+                              core_time now) {
+  constexpr core_time spare_interval = std::chrono::milliseconds{4};
+  const log_tail& tail = context.log.tail();
+  const core_time latest = entries_sent_at_ + spare_interval * 3 / 2;
+  const core_time due = facts.is_new_batch ? entries_sent_at_ + spare_interval : latest;
+  if (now >= std::min(due, beat_at_) || is_probing_ || !is_following(context)
+      || facts.round > sent_round_ || next_ <= tail.released() || next_ > tail.last().index
+      || tail.weight(next_ - 1, tail.last().index) >= most_gathered_bytes)
+    return false;
+  deferred_until_ = latest;
+  commit_at_ = never;
+  return true;
+}
+
 void follower_progress::flush(member_context& context, const leader_facts& facts, core_time now) {
   const member_log& log = context.log;
+  deferred_until_ = never;
   if (!context.is_up(node_)) {
     was_down_ = true;
     beat_at_ = commit_at_ = never;
@@ -252,6 +276,7 @@ void follower_progress::flush(member_context& context, const leader_facts& facts
     has_sent = true;
   read_on(context);
   if (has_sent) {
+    entries_sent_at_ = now;
     beat_at_ = now + first_repeat_delay;
   } else if (now >= beat_at_ || facts.round > sent_round_) {
     send_beat(context, facts, now);

@@ -18,6 +18,7 @@ struct leader_facts {
   std::uint64_t round = 0;
   bool is_established = false;
   bool is_idle = false; // a follower that has everything may rest
+  bool is_new_batch = false;
 };
 
 class follower_progress {
@@ -40,7 +41,10 @@ public:
   bool needs_doubt_entry() const { return is_in_doubt_ && doubt_ends_at_ == log_index{}; }
   /// It has confirmed that it expects no beats.
   bool is_resting() const { return is_resting_; }
-  core_time deadline() const { return std::min(beat_at_, commit_at_); }
+  bool is_deferred() const { return deferred_until_ != never; }
+  /// It has acked more, or the same sooner.
+  bool is_ahead_of(const follower_progress& other) const;
+  core_time deadline() const { return std::min({beat_at_, commit_at_, deferred_until_}); }
 
   void set_doubt_entry(log_index index) { doubt_ends_at_ = index; }
   /// For each message from it.
@@ -52,6 +56,10 @@ public:
   void on_unsent(log_index previous, core_time now);
   void on_read(std::vector<log_entry> entries);
   void on_beat() { silent_beats_ += is_resting_ ? 0 : 1; }
+  /// Its owner may be waiting for the deferred entries.
+  void hurry() { entries_sent_at_ = {}; }
+  /// For a follower that the quorum can spare. True: its entries wait, and no `flush` is needed.
+  bool defer(const member_context& context, const leader_facts& facts, core_time now);
   void flush(member_context& context, const leader_facts& facts, core_time now);
 
 private:
@@ -81,6 +89,7 @@ private:
   entry_cursor cursor_;
   ticket_ptr read_ticket_, next_ticket_; // of the cursor's entries, and of the next read
   core_time beat_at_{}, commit_at_ = never;
+  core_time acked_at_{}, entries_sent_at_{}, deferred_until_ = never;
   unsigned fruitless_beats_ = 0;
   reluctance reluctant_ = reluctance::none;
   bool is_probing_ = false, is_in_doubt_ = false, is_receiving_ = false, was_down_ = false;

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "actors/observe/logger.hpp"
+#include "actors/raft/cpu_shortage.hpp"
 #include "actors/raft/store_lineage.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/raft/names.hpp"
@@ -84,6 +85,7 @@ void group_member::advance() {
   if (level() >= unique_terms.since) core_.use_unique_terms();
   if (disputes_.has_rivals() && is_current()) disputes_.on_current(leader());
   check_lineage();
+  if (is_leader() && committed() < last().index) core_.set_short_of_cpu(is_short_of_cpu(now()));
   core_effects effects = core_.flush(now());
   for (storage::log_write& what : effects.writes)
     write(std::move(what));
@@ -299,6 +301,7 @@ void group_member::keep_note(node_id from, std::string_view body) {
   if (!core_.takes_notes_from(from) || notes_.size() >= most_waiting_notes
       || note_bytes_ >= most_waiting_note_bytes)
     return;
+  core_.hurry(from); // a read waits for the commit that it asks for
   note_bytes_ += body.size();
   notes_.push_back({from, std::string{body}});
 }

@@ -86,6 +86,8 @@ public:
   log_index writable() const { return core_.log().writable(); }
   /// And synced there: so far the owner may write its files. Only lazy groups differ.
   log_index storable() const { return core_.log().storable(); }
+  /// Committed, and no power cut takes it from all logs.
+  log_index lasting() const { return core_.log().lasting(); }
   const membership& members() const { return core_.log().members(); }
   bool is_in_doubt() const { return core_.log().is_in_doubt(); }
   /// The entry that ended the last doubt.

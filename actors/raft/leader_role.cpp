@@ -15,6 +15,7 @@ namespace {
 
 constexpr core_time hand_over_patience = std::chrono::seconds{1};
 constexpr core_time timeout_now_interval = std::chrono::milliseconds{100};
+constexpr core_time longest_gathering = std::chrono::milliseconds{2};
 
 } // namespace
 
@@ -113,6 +114,7 @@ bool leader_role::is_current(const follower_progress& follower) const {
 }
 
 core_time leader_role::deadline() const {
+  if (is_gathering_) return next_batch_by_;
   core_time first = is_handing_over() ? std::min(hand_over_ends_, next_timeout_now_) : never;
   for (const follower_progress& follower : followers_)
     first = std::min(first, follower.deadline());
@@ -166,6 +168,13 @@ void leader_role::on_beat() {
 void leader_role::beat_now() {
   for (follower_progress& follower : followers_)
     follower.beat_now();
+}
+
+void leader_role::hurry(node_id node) {
+  follower_progress* follower = find(node);
+  if (follower == nullptr || !follower->is_deferred()) return;
+  follower->hurry();
+  next_batch_by_ = {};
 }
 
 void leader_role::commit() {
@@ -299,12 +308,41 @@ void leader_role::decide(core_time now) {
   change_members(now);
 }
 
-void leader_role::send(core_time now) {
-  const leader_facts facts{held_by_all(), round_, is_established(), is_idle()};
-  for (follower_progress& follower : followers_)
-    follower.flush(context_, facts, now);
-  const follower_progress* successor = find(successor_);
+bool leader_role::saves_work() const {
+  return context_.is_short_of_cpu && is_established() && !is_handing_over()
+         && context_.reluctant == reluctance::none && !context_.log.is_in_doubt();
+}
+
+bool leader_role::gathers(core_time now) const {
+  const member_log& log = context_.log;
+  return saves_work() && log.committed() < batch_end_ && batch_end_ < log.last().index
+         && now < next_batch_by_ && log.has_only_entries_to_write()
+         && log.tail().weight(batch_end_, log.last().index) < most_gathered_bytes;
+}
+
+/// Those that have acked sooner make a quorum with the leader, whose own disk keeps up. Without a
+/// log a checkpoint could drop the deferred entries.
+bool leader_role::is_spare(const follower_progress& follower) const {
+  if (!context_.has_log || context_.log.durable() < context_.log.committed()) return false;
+  const membership& members = context_.log.members();
+  const auto ahead = std::ranges::count_if(followers_, [&](const follower_progress& other) {
+    return other.is_ahead_of(follower) && members.is_voter(other.node())
+           && other.is_following(context_);
+  });
+  return ahead >= std::ssize(members.voters) / 2;
+}
+
+bool leader_role::send(core_time now) {
+  is_gathering_ = gathers(now);
+  if (is_gathering_) return false;
   const log_index last = context_.log.last().index;
+  const bool is_new_batch = std::exchange(batch_end_, last) != last;
+  if (is_new_batch) next_batch_by_ = now + longest_gathering;
+  const leader_facts facts{held_by_all(), round_, is_established(), is_idle(), is_new_batch};
+  for (follower_progress& follower : followers_)
+    if (!saves_work() || !is_spare(follower) || !follower.defer(context_, facts, now))
+      follower.flush(context_, facts, now);
+  const follower_progress* successor = find(successor_);
   if (successor == nullptr || !successor->is_following(context_) || successor->acked() < last
       || context_.log.committed() < last) {
     next_timeout_now_ = never;
@@ -312,6 +350,7 @@ void leader_role::send(core_time now) {
     context_.send(successor_, timeout_now{});
     next_timeout_now_ = now + timeout_now_interval;
   }
+  return true;
 }
 
 } // namespace troupe::raft

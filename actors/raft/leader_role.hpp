@@ -44,13 +44,18 @@ public:
   bool on_answer(follower_progress& follower, const raft_message& message, core_time now);
   void on_beat();
   void beat_now();
+  void hurry(node_id node);
   /// Commits, and appends the leader's own entries.
   void decide(core_time now);
-  void send(core_time now);
+  /// False: it gathers entries for the next batch, and their write waits too.
+  bool send(core_time now);
 
 private:
   bool is_established() const { return context_.log.committed() >= first_index_; }
   bool is_idle() const;
+  bool saves_work() const;
+  bool gathers(core_time now) const;
+  bool is_spare(const follower_progress& follower) const;
   bool has_wanted_members() const;
   template <class Standing>
   std::uint64_t reached(const Standing& of) const;
@@ -71,6 +76,9 @@ private:
   log_index first_index_, last_command_{};
   log_index commit_at_beat_, commit_a_beat_ago_;
   std::uint64_t round_;
+  log_index batch_end_{}; // of the newest batch
+  core_time next_batch_by_{};
+  bool is_gathering_ = false;
   std::vector<node_id> wanted_;    // sorted; empty: no wish
   std::vector<node_id> observers_; // sorted; learners for good
   node_id successor_{};

@@ -96,6 +96,7 @@ struct member_context {
   core_effects effects;
   std::uint64_t term_step = 1; // see `raft_core::use_unique_terms`
   reluctance reluctant = reluctance::none;
+  bool is_short_of_cpu = false;
   std::function<bool(std::string_view)> admits; // see `group_member::set_admission`
   std::vector<node_id> holders;                 // see `group_member::set_holders`
 };

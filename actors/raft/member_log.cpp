@@ -202,6 +202,17 @@ void member_log::close_write() {
   pending_.push_back({last().index, promises_made_, write.is_lazy});
 }
 
+log_index member_log::lasting() const {
+  const bool was_lazy = synced_ || std::ranges::any_of(pending_, &pending_write::is_lazy);
+  return is_lazy() || was_lazy ? storable() : committed_;
+}
+
+bool member_log::has_only_entries_to_write() const {
+  return std::ranges::none_of(untaken_, [](const storage::log_write& write) {
+    return write.vote || write.checkpoint || write.newest_members;
+  });
+}
+
 std::vector<storage::log_write> member_log::take_writes() {
   close_write();
   return std::exchange(untaken_, {});

@@ -32,6 +32,8 @@ public:
   log_index writable() const { return std::min(committed_, durable_); }
   /// `durable` and `writable` count lazy writes; this is the part of `writable` that is synced.
   log_index storable() const { return std::min(writable(), synced_.value_or(durable_)); }
+  /// Committed, and synced here if the quorum may not have synced it.
+  log_index lasting() const;
   bool is_lazy() const { return checkpoint_.is_lazy; }
   bool is_in_doubt() const { return checkpoint_.is_in_doubt; }
   /// The newest. The log of a member in doubt may end before changes that it once knew, so that
@@ -62,6 +64,8 @@ public:
   /// These entries cannot be read any more.
   void forget_through(log_index index);
 
+  /// No write that is still to be taken has more than entries.
+  bool has_only_entries_to_write() const;
   /// Without their group's id.
   std::vector<storage::log_write> take_writes();
   /// The oldest write that was taken is durable, or written if it is lazy.

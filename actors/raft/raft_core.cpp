@@ -285,12 +285,16 @@ core_effects raft_core::flush(core_time now) {
   if (!context_.has_log) take_writes();
   pass_own_entries();
   release_messages();
-  if (leader_ && log().has_kept_promises()) leader_->send(now);
+  const bool gathers = leader_ && log().has_kept_promises() && !leader_->send(now);
   is_behind_ = log().tail().weight(applied_.index, log().writable()) > context_.limits.unapplied;
   if (follower_) follower_->flush(!is_behind_);
-  take_writes();
+  if (!gathers) take_writes();
   release_entries();
   return std::exchange(context_.effects, {});
+}
+
+void raft_core::hurry(node_id to) {
+  if (leader_) leader_->hurry(to);
 }
 
 core_time raft_core::deadline() const {
@@ -327,6 +331,7 @@ leader_progress raft_core::progress_of_leader() const {
 
 std::vector<peer_status> raft_core::peers() const {
   std::vector<peer_status> all;
+  all.reserve(log().members().voters.size());
   context_.for_others([&](node_id node) {
     peer_status status{node, log().members().is_voter(node), context_.is_up(node), 0};
     if (const follower_progress* follower = leader_ ? leader_->find(node) : nullptr) {

@@ -100,6 +100,10 @@ public:
 
   void set_reluctance(reluctance now) { context_.reluctant = now; }
   void want_lazy(bool is_wanted) { wants_lazy_ = is_wanted; }
+  /// A leader then sends fewer and larger appends.
+  void set_short_of_cpu(bool is_short) { context_.is_short_of_cpu = is_short; }
+  /// The next append to that follower is not deferred.
+  void hurry(node_id to);
   void set_admission(std::function<bool(std::string_view)> admits) {
     context_.admits = std::move(admits);
   }

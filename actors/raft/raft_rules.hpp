@@ -51,6 +51,9 @@ struct group_limits {
 /// patience for each so many bytes.
 inline constexpr std::uint64_t bytes_per_beat = 4 << 20;
 
+/// A leader that is short of CPU holds no larger batch back.
+inline constexpr std::uint64_t most_gathered_bytes = 256 << 10;
+
 /// An idle group rests: its leader asks for so many beats of patience, as for a large append, and
 /// repeats that after `beats_of_rest` at most.
 inline constexpr std::uint64_t patience_in_rest = 57, beats_of_rest = 20;

@@ -43,6 +43,7 @@ void toy_replica::start() {
   group_.trace("start " + std::to_string(number_));
   core = std::make_unique<raft_core>(std::move(setup), group_.time);
   core->want_lazy(options.is_lazy);
+  core->set_short_of_cpu(options.is_short_of_cpu);
   sum = sum_in(log().checkpoint());
   checked_ = log().committed();
   was_in_doubt_ = log().is_in_doubt();

@@ -75,6 +75,7 @@ private:
     options.repeats = one_of(0U, 50U);
     options.stragglers = one_of(0U, 20U, 150U);
     options.is_lazy = dice.below(4) == 0;
+    options.is_short_of_cpu = dice.below(2) == 0;
     return options;
   }
 
