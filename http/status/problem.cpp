@@ -132,8 +132,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Give the largest streams `max_bytes` or `max_age`, or add space."},
     {"disk_slow", "warning", "",
      "Move the store to a faster disk, or, if a power cut may take confirmed messages, set "
-     "`sync_interval` in the `jetstream` block and restart. Asynchronous publishers are not held "
-     "up, but keep this warning on."},
+     "`sync_interval` in the `jetstream` block and restart; with replicas, `troupe.sync=lazy` in "
+     "the stream's metadata. Asynchronous publishers are not held up, but keep this warning on."},
     {"stream_full", "warning", "",
      "Consume or purge its messages, or raise the limit with `nats stream edit`."},
     {"source_failed", "warning", "",

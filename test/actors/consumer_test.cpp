@@ -366,6 +366,22 @@ TEST_CASE_METHOD(consumer_bench,
   CHECK(idle.next_due() == 1s);
 }
 
+TEST_CASE_METHOD(consumer_bench, "commits: a replica gathers messages for 50 ms, or to a size") {
+  commit_core commits(store(), log.get(), {.sync_interval = 1s, .gathers_bytes = 4096});
+  const auto writes_after = [&](std::size_t bytes, std::chrono::nanoseconds at) {
+    store().append("a", "", std::string(bytes, 'x'), 1);
+    commits.touch_log(at);
+    return commits.take_unit(at).has_value();
+  };
+  CHECK_FALSE(writes_after(1, 0ms));
+  CHECK(commits.next_due() == 50ms);
+  CHECK(writes_after(5000, 1ms));
+  CHECK_FALSE(writes_after(1, 49ms));
+  CHECK(writes_after(1, 50ms));
+  commits.sync();
+  CHECK(writes_after(1, 51ms));
+}
+
 TEST_CASE("consumer: the same create succeeds again, whichever defaults were filled in") {
   consumer_config asked;
   asked.name = "C";

@@ -187,6 +187,7 @@ private:
                           ? entry_at(random() % 50 + 1, ++term_, "").at
                           : state.at(applied + random() % (state.last() - applied + 1));
       write.checkpoint = {at, members, random() % 2 == 0, random() % 2 == 0, at.index, "state"};
+      write.checkpoint->is_lazy = value(at.index) % 2 == 0;
     }
     state.apply(write);
     uint64_t index = state.last();

@@ -60,6 +60,14 @@ class Released(ReplicaCase):
         self.assertNotIn("file of the catalog", self.cluster.log())
         self.stream("R")
 
+    def test_lazy_logs(self) -> None:
+        """All three were killed before they had synced the last frames of S and JOBS."""
+        nodes = self.plan(CONFIGS)
+        expected = self.unpack("lazy-1.tar.gz")
+        self.cluster.start()
+        self.compare(nodes, expected)
+        self.assertNotIn("damaged", self.cluster.log())
+
     def test_the_file_peers_shows_stores_from_before_it(self) -> None:
         """It is that of n0, and has marks of n1 and n2."""
         nodes = self.plan(CONFIGS)

@@ -236,9 +236,12 @@ void stream_replica::announce_commit() {
 /// The files wait for a sync of the log, and their backlog must not hold or refuse a publisher.
 void stream_replica::choose_syncs() {
   if (s_.core.take_sync_demand()) synced_through_ = member_.last().index;
-  member_.want_lazy(leader_ && is_lazy_stream(s_.core.config())
-                    && member_.committed() >= synced_through_ && s_.service.has_room()
-                    && s_.core.unwritten() < s_.setup.tools->most_waiting_bytes / 4);
+  if (!leader_ || !is_lazy_stream(s_.core.config())) return member_.want_lazy(false);
+  // Each change of mind costs all replicas a sync.
+  if (member_.committed() < synced_through_ || !s_.service.has_room()
+      || s_.core.unwritten() >= s_.setup.tools->most_waiting_bytes / 4)
+    syncs_until_ = now() + std::chrono::seconds{1};
+  member_.want_lazy(now() >= syncs_until_);
 }
 
 void stream_replica::end_turn() {
@@ -250,9 +253,8 @@ void stream_replica::end_turn() {
     republished_ = member_.committed();
   }
   if (!leader_ || leader_->still_leads()) {
-    // A peer writes these into its files, so no power cut may take them from all logs.
-    const raft::log_index lasting =
-        has_unsynced_entries() ? member_.storable() : member_.committed();
+    // A peer writes these into its files.
+    const raft::log_index lasting = member_.lasting();
     if (member_.is_leader())
       for (const auto& [to, note] : sender_.take_ready(lasting, member_.level()))
         member_.send_note(to, note);

@@ -60,7 +60,8 @@ public:
   /// A leader first hands over, or at least tries to commit what it has staged.
   void finish(bool is_deleted) override;
   bool has_finished() const override {
-    return !leader_ && !relay_.holds_messages() && (!has_unsynced_entries() || is_log_full_);
+    return !leader_ && !relay_.holds_messages()
+           && (!files_ || !has_unsynced_entries() || is_log_full_);
   }
   /// No disk work waits for the node's log.
   bool may_flush() const override;
@@ -109,6 +110,7 @@ private:
   raft::group_member member_;
   raft::log_index republished_{};    // by this or an earlier leader
   raft::log_index synced_through_{}; // no laziness before its commit
+  nanos syncs_until_{};
   waiting_pulls pulls_;
   slice_gate slices_{member_.budgets()};
   transfer_sender sender_;
