@@ -3,6 +3,18 @@
 #include "storage/bytes.hpp"
 
 namespace troupe::storage {
+namespace {
+
+/// The bytes of the damaged records at the front, if their sizes lead to an intact one.
+std::optional<size_t> damaged_run_in(std::string_view records) {
+  for (size_t at = 0; const auto claim = format::claim_of(records.substr(at));) {
+    at += claim->size;
+    if (format::decode_record(records.substr(at))) return at;
+  }
+  return std::nullopt;
+}
+
+} // namespace
 
 bool segment_walk::take(item kind, size_t size) {
   what = kind;
@@ -34,6 +46,7 @@ bool segment_walk::next() {
     claimed = claim->sequence;
     return take(item::damage, claim->size);
   }
+  if (const auto run = damaged_run_in(rest)) return take(item::damage, *run);
   frame_end_ = at_ + rest.size(); // the file may end within the frame
   return take(item::damage, rest.size());
 }

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/segment/segment_walk.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
@@ -140,4 +141,26 @@ TEST_CASE("segment format: an erased record keeps its head and a sum that is rig
   CHECK(read->message.sequence == stream_seq{7});
   CHECK(read->kind == format::record_kind::skip);
   CHECK(record.find("secret") == std::string::npos);
+}
+
+TEST_CASE("segment format: damaged bodies cost no other message of their frame") {
+  constexpr unsigned messages = 6;
+  for (unsigned intact = 0; intact < 1U << messages; ++intact) {
+    std::string records, bytes;
+    for (unsigned n = 0; n < messages; ++n) {
+      format::append_record(records, format::record_kind::message,
+                            {stream_seq{n + 1}, 1, "s", {}, "body"}, nullptr);
+      if ((intact >> n & 1) == 0) records.back() = '!';
+    }
+    format::frame_header frame;
+    frame.salt = 7;
+    frame.next = stream_seq{messages + 1};
+    frame.live = stream_seq{1};
+    format::append_frame(bytes, frame, records);
+    unsigned found = 0;
+    for (segment_walk walk{bytes, frame.salt, 0}; walk.next();)
+      if (walk.what == segment_walk::item::record)
+        found |= 1U << (value(walk.record.message.sequence) - 1);
+    REQUIRE(found == intact);
+  }
 }

@@ -102,6 +102,15 @@ class AtTheStart(RepairCase):
         self.cluster.start()
         self.check(*self.nodes)
 
+    def test_the_last_copy_stands_behind_two_damaged_messages(self) -> None:
+        self.fill()
+        self.cluster.stop()
+        for node, damaged in zip(self.nodes, ((3, 4), (5,), (5,)), strict=True):
+            for seq in damaged:
+                flip(node, body(seq))
+        self.cluster.start()
+        self.check(*self.nodes)
+
     def test_only_a_message_that_all_lack_is_lost(self) -> None:
         self.fill()
         self.cluster.stop()
