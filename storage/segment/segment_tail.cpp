@@ -12,21 +12,33 @@
 namespace troupe::storage {
 namespace {
 
-/// The highest offset that the header or a frame vouches for.
-uint64_t vouched_offset(std::string_view bytes, const segment_file& segment, stream_seq synced) {
+struct durable_offsets {
+  uint64_t vouched = 0; // by the header or a frame
+  uint64_t known = 0;   // also by the message `synced`
+};
+
+/// The job of `synced` is durable. Later ones without messages have its sequence, and may be torn.
+durable_offsets durable_offsets_of(std::string_view bytes, const segment_file& segment,
+                                   stream_seq synced) {
   const format::segment_header& header = segment.header;
-  uint64_t durable = header.complete_bytes;
+  uint64_t vouched = header.complete_bytes, known = 0;
+  bool is_synced = segment.has_header && header.first <= synced; // the job of the next frame
   for (size_t at = header.bytes; at < bytes.size();) {
     const auto frame = format::decode_frame(bytes.substr(at), header.salt);
-    if (frame) durable = std::max<uint64_t>(durable, frame->durable);
-    at = frame ? at + format::frame_bytes + frame->body_bytes
-               : format::find_frame(bytes, at + 1, header.salt);
-    if (frame && !frame->is_continued && frame->next <= synced)
-      durable = std::max<uint64_t>(durable, at);
+    if (!frame) {
+      at = format::find_frame(bytes, at + 1, header.salt);
+      continue;
+    }
+    at += format::frame_bytes + frame->body_bytes;
+    vouched = std::max<uint64_t>(vouched, frame->durable);
+    if (frame->next <= synced) is_synced = true;
+    if (is_synced && frame->next <= synced + 1) known = at;
+    if (!frame->is_continued && frame->next > synced) is_synced = false;
   }
+  known = std::max(known, vouched);
   // Its creation was interrupted: it goes, so it must not vouch for others either.
-  if (!segment.has_header && durable < format::header_bytes) return 0;
-  return std::min<uint64_t>(durable, bytes.size());
+  if (!segment.has_header && known < format::header_bytes) return {};
+  return {vouched, std::min<uint64_t>(known, bytes.size())};
 }
 
 class tail_repair {
@@ -71,7 +83,9 @@ private:
   result<void> find_end() {
     for (vouching_ = segments_.size(); vouching_ > 0 && end_ == 0;) {
       if (auto done = load(--vouching_); !done) return done;
-      end_ = vouched_offset(bytes_, segments_[vouching_], files_.synced);
+      const auto durable = durable_offsets_of(bytes_, segments_[vouching_], files_.synced);
+      end_ = durable.known;
+      is_vouched_ = durable.vouched >= durable.known;
     }
     vouched_ = end_ < format::header_bytes ? 0 : end_;
     if (segments_.empty() || (end_ == 0 && !segments_[0].has_header)) return {};

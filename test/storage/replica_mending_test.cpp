@@ -31,6 +31,7 @@ struct mending_pair {
       if (random() % 3 == 0)
         (void)peer.store->remove(stream_seq{1 + random() % value(last)}, random() % 4 == 0);
       REQUIRE(own.files->apply(position(index), peer.files->take_entry(position(index)), true, {}));
+      if (seed % 7 < 3 && index % 10 != 0) continue; // in batches
       if (random() % 8 == 0) own.compact();
       REQUIRE((own.write() && peer.write()));
     }
@@ -115,6 +116,42 @@ TEST_CASE("mending: a replica equals its peer again after any damage, and a cras
     REQUIRE(f.scrub().empty());
     REQUIRE(*read_hole(f.disk, "s") == hole_kind::none);
   }
+}
+
+TEST_CASE("mending: damage in the last synced job costs no other message of it") {
+  for (const uint64_t segment_bytes : {1024, 1 << 20})
+    for (uint64_t first = 1; first < 20; ++first) {
+      INFO(segment_bytes << ' ' << first);
+      faulty_file_system disk(1);
+      test_replica one(disk, segment_bytes);
+      REQUIRE(one.open());
+      const auto body = [](uint64_t n) { return "<message " + std::to_string(n) + ">"; };
+      for (uint64_t n = 1; n <= 20; ++n)
+        one.options.synced = one.store->append("s", {}, body(n) + std::string(300, 'x'), 1);
+      REQUIRE(one.write());
+      const uint64_t count = 1 + first % 2;
+      for (const std::string& path : disk.paths())
+        for (uint64_t n = first; n < first + count; ++n)
+          if (const size_t at = read_file(disk, path)->find(body(n)); at != std::string::npos)
+            disk.flip(path, 8 * at);
+      REQUIRE(one.open());
+      CHECK(one.store->totals().messages == 20 - count);
+      const sequence_range lost = one.store->recovery().lost.at(0);
+      CHECK((lost.first == stream_seq{first} && end_of(lost) == stream_seq{first + count}));
+    }
+}
+
+TEST_CASE("mending: a torn removal behind the last synced message is no damage") {
+  faulty_file_system disk(1);
+  test_replica one(disk, 4096);
+  REQUIRE(one.open());
+  for (const char* body : {"first", "second", "third"})
+    one.options.synced = one.store->append("s", {}, body, 1);
+  REQUIRE((one.write() && one.store->remove(stream_seq{2}, "s", false) && one.write()));
+  disk.flip("s/1.seg", 8 * read_file(disk, "s/1.seg")->find_last_not_of('\0'));
+  REQUIRE(one.open());
+  CHECK(one.store->totals().messages == 3);
+  CHECK(one.store->recovery().notes.empty());
 }
 
 TEST_CASE("mending: the summary of a segment with a damaged header hides no other damage") {
