@@ -1,5 +1,6 @@
 """Starts on an old copy of a store, on that of another server, and under a new name."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -13,6 +14,14 @@ OLD = "was started on an old copy of its store"
 def put_back(copy: str, node: Node) -> None:
     shutil.rmtree(node.store)
     shutil.copytree(copy, node.store)
+
+
+def await_witness(witness: Node, node: Node) -> None:
+    """A beat has to tell it of the node's present run, and a test can be over before the next one."""
+    def numbers(of: Node) -> list[bytes]:
+        return re.findall(rb"[\x80-\xff]*[\x00-\x7f]", Path(of.store, "troupe/peers").read_bytes()[17:])
+
+    wait_until(lambda: (own := numbers(node))[2 * ord(own[0]) - 1] in numbers(witness), f"the run of {node} at {witness}")
 
 
 class OldStore(ReplicaCase):
@@ -31,6 +40,7 @@ class OldStore(ReplicaCase):
         restored.stop()
         old = self.copy(restored)
         self.cluster.start(restored)
+        await_witness(away, restored)
         away.stop()
         self.at(first).store("s.a", "pay 10")
         self.assertNotIn(OLD, self.cluster.log())
@@ -55,6 +65,7 @@ class OldStore(ReplicaCase):
         self.cluster.start(restored)
         self.at(first).store("s.a", "pay 10")
         self.content(first)
+        await_witness(first, restored)
         self.cluster.stop()
         put_back(old, restored)
         self.cluster.start(away, restored)
@@ -99,6 +110,7 @@ class OldStore(ReplicaCase):
         a = self.at(self.others(founder)[0])
         self.assertNotIn("error", a.insist("$JS.API.STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "num_replicas": 3}))
         wait_until(lambda: len(self.group().get("replicas", [])) == 2 and "desired" not in self.group(), "three replicas")
+        await_witness(self.others(founder)[0], founder)
         founder.stop()
         self.cluster.await_health()
         a.store("s.a", "two")
@@ -153,11 +165,14 @@ class OldStore(ReplicaCase):
     def test_a_false_alarm_on_a_majority_loses_nothing(self) -> None:
         nodes = self.begin()
         self.at(self.stream("ONE", replicas=1)).store("one.a", "kept")
+        for node in nodes[1:]:
+            await_witness(nodes[0], node)
         self.cluster.stop()
         for node in nodes[1:]:
             Path(node.store, "troupe/peers").unlink()
         self.cluster.start()
-        nodes[1].server.wait_log(OLD)
+        for node in nodes[1:]:
+            node.server.wait_log(OLD)
         self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one"}] * 3)
         self.assertEqual(self.at(nodes[0]).bodies("ONE"), {1: b"kept"})
         self.assertNotIn("quarantine", self.cluster.log())
