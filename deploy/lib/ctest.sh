@@ -16,6 +16,9 @@ report() {
     sub(/^.*skipped: /, "") && !seen[name, $0]++ { print "skipped: " name ": " $0 }' "$1"
   say "tested in $((SECONDS - $2)) s; $SECONDS s in all"
   printf '%s' "$summary"
+  # For whoever sees only the end: the cases of wire tests that have failed, and how.
+  [[ ! -r $1 || $summary != *FAILED* ]] || awk '/^(FAIL|ERROR): test/ { name = $2 }
+    name && /^[A-Za-z_.]*(Error|Timeout)/ { print substr(name ": " $0, 1, 240); name = ""; if (++shown == 8) exit }' "$1"
 }
 
 # run_tests CTEST-ARG...: runs each test of the array `folders` once. The logs go to build/all.
