@@ -13,17 +13,17 @@ MIB = 1 << 20
 
 
 class Senders(ReplicaCase):
-    def stall(self) -> tuple[Node, Node]:
-        """Returns the entry, and the paused server of a stream with one replica."""
+    def entry_and_leader(self) -> tuple[Node, Node]:
+        """Returns the entry, and the server of a stream with one replica."""
         self.form(ON + "reactors: 1\nmax_payload: 64MB\nmax_pending: 256MB\n")
         leader = self.stream(replicas=1, max_msg_size=1024)
         entry = self.others(leader)[0]
         self.at(entry).store("s.a")
-        leader.server.signal(signal.SIGSTOP)
         return entry, leader
 
     def test_a_publisher_pauses_until_its_publishes_are_confirmed(self) -> None:
-        entry, leader = self.stall()
+        entry, leader = self.entry_and_leader()
+        leader.server.signal(signal.SIGSTOP)
         a, watcher = self.at(entry), self.reader(entry, "s.last")
         a.c.send(pub("s.a", "") * 50_001 + pub("s.last", ""))
         watcher.next()
@@ -34,10 +34,13 @@ class Senders(ReplicaCase):
         self.assertEqual(json.loads(a.parts(a.c.read_op())[1])["seq"], 50_004)
 
     def test_many_publishers_are_refused_beyond_the_budget(self) -> None:
-        entry, leader = self.stall()
+        entry, leader = self.entry_and_leader()
         large = pub("s.a", "x" * (43 * MIB))
-        for _ in range(3):
-            Caller(self, entry.server).c.send(large)
+        # A held publish expires after 15 s at most, so the slow uploads come first, but for their ends.
+        publishers = [Caller(self, entry.server).c.send(large[:-3]) for _ in range(3)]
+        leader.server.signal(signal.SIGSTOP)
+        for publisher in publishers:
+            publisher.send(large[-3:])
         wait_until(lambda: sum(one["in_bytes"] for one in entry.server.json("/connz")["connections"]) >= 129 * MIB, "the publishes")
         head, text = self.at(entry).ask("s.a")
         self.assertTrue(head.startswith(b"NATS/1.0 429"), text)
