@@ -54,10 +54,14 @@ void reader_pacing::look(int64_t taken, bool is_held, nanos now) {
 }
 
 void reader_pacing::settle(const reader_terms& terms, int64_t pending) {
+  // The hurried messages on a link may outlast the hurry of their publisher.
+  const bool delays_hurried =
+      gate_.is_crowded() && std::ranges::any_of(held_, &held_producer::sends_hurried);
   release(terms, gate_.release(held_.size(), pending));
   choose_order(terms);
   if (is_firm_) return;
-  const bool hurries = terms.policy == config::slow_consumer_policy::evict || gate_.is_crowded();
+  const bool hurries =
+      terms.policy == config::slow_consumer_policy::evict || (delays_hurried && gate_.is_crowded());
   for (held_producer& one : held_) {
     if (hurries && !std::exchange(one.is_hurried, true))
       terms.port.pace(one.who, {pace_order::kept_up});

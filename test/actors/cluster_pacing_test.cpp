@@ -107,6 +107,26 @@ TEST_CASE("link pacing: a pause within write_deadline stops publishers", "[clust
   CHECK_FALSE(near.publishers[ann].waits());
 }
 
+TEST_CASE("link pacing: its own earlier messages do not hurry a patient publisher", "[cluster]") {
+  link_end near;
+  reader_pacing reader{64 * mebibyte};
+  const reader_terms terms{near, 9};
+  const auto arrive = [&](client_id who, haste hurry) {
+    routing::message m;
+    m.producer.id = who;
+    m.hurry = hurry;
+    reader.count(terms, m, mebibyte, 60 * mebibyte);
+    reader.hold(terms, m, mebibyte, near.now);
+    reader.settle(terms, 60 * mebibyte);
+  };
+  reader.look(0, false, near.now);
+  arrive(ann, haste::hurried);
+  arrive(ann, haste::watched);
+  CHECK_FALSE(is_hurried(near.publishers[ann].current()));
+  arrive(bob, haste::hurried);
+  CHECK(is_hurried(near.publishers[ann].current()));
+}
+
 TEST_CASE("link pacing: a slow link is closed only if it stops a hurried publisher", "[cluster]") {
   CHECK(link_end{}.flood(60s, 300, false));
   CHECK_FALSE(link_end{}.flood(30s, 300, true));
