@@ -1,6 +1,8 @@
 #include "storage/files/file_system.hpp"
 
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -133,6 +135,25 @@ TEST_CASE("file system: memory is given back") {
   CHECK(files.bytes() < 1000);
   CHECK(files.remove("f"));
   CHECK(files.bytes() == 0);
+}
+
+TEST_CASE("file_system: a failed direct write is no durable append") {
+  const temporary_directory root;
+  posix_file_system files;
+  const std::string path = root.path + "/log";
+  const std::shared_ptr<file> log = *files.create(path);
+  std::string bytes(1 << 20, 'x');
+  const iovec piece{bytes.data(), bytes.size()};
+  REQUIRE(log->append_durably({&piece, 1}, 0));
+  bool is_direct = false; // not each file system can
+  for (int fd = 0; fd < 1024; ++fd)
+    if (const int flags = ::fcntl(fd, F_GETFL); flags != -1 && (flags & O_DIRECT) != 0) {
+      const int read_only = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+      is_direct = ::dup2(read_only, fd) == fd;
+      ::close(read_only);
+    }
+  const auto done = log->append_durably({&piece, 1}, bytes.size());
+  CHECK((!done && done.error().code == errc::io_failed) == is_direct);
 }
 
 TEST_CASE("file_system: durable appends and other writes of any size give the same bytes") {

@@ -11,7 +11,7 @@ from .consumers import LONG, Reader
 from .jetstream import Asker, StreamCase, header
 from .jetstream_accounts import code
 from .jetstream_cluster import JetStreamCluster, Node
-from .server import Server, wait_until
+from .server import Server, Timeout, wait_until
 
 ON = "jetstream: enabled\n"
 _numbers = itertools.count()
@@ -123,7 +123,11 @@ class ReplicaCase(StreamCase):
         if self.leader(stream, node) is not node:
             answer = self.at(node).api(f"STREAM.LEADER.STEPDOWN.{stream}", {"placement": {"preferred": node.name}})
             self.assertNotIn("error", answer)
-            wait_until(lambda: self.leader(stream, node) is node, f"{node} to lead {stream}")
+            try:
+                wait_until(lambda: self.leader(stream, node) is node, f"{node} to lead {stream}")
+            except Timeout as late:
+                late.add_note("\n".join(f"{one}:\n{one.server.log()[-2500:]}" for one in self.others()))
+                raise
         return self.at(node)
 
     def content(self, node: Node, stream: str = "S") -> Any:
