@@ -92,6 +92,10 @@ result<void> group_files::write() {
 result<void> group_files::accept_losses(const storage::checkpoint_record& checkpoint,
                                         raft::log_index last) {
   const replica_checkpoint promised = promised_by(checkpoint);
+  if (on_lost_ && store_->mark().index < promised.marks.messages.index)
+    log::warn("JetStream: the last segment in \"{}\" lacks its end, so removed messages may "
+              "return. Check the disk",
+              store_->files().directory);
   if (const stream_seq own = store_->totals().last; own < promised.last()) {
     if (on_lost_) on_lost_({own + 1, promised.last() - own});
     store_->skip(promised.last() - own, store_->index().marks.last_time);

@@ -526,7 +526,12 @@ void stream_replica::begin_drain() {
 }
 
 void stream_replica::hand_over(raft::node_id to) {
-  if (member_.hand_over(to) && to != raft::node_id{}) relay_.announce(to);
+  const bool has_begun = member_.hand_over(to);
+  if (to == raft::node_id{}) return;
+  if (has_begun) relay_.announce(to);
+  else if (member_.is_leader() && !is_finishing_)
+    log::warn("{} keeps its leader: {} cannot take over now", label_of(s_.setup),
+              tools_.name_of(to));
 }
 
 void stream_replica::finish(bool is_deleted) {
