@@ -223,7 +223,7 @@ class Streams(ReplicaCase):
                 wait_until(lambda s=stream, n=n: sum(f"> {s}'" in line and REASON in line for line in first.server.log().splitlines()) >= n, "its end")
             self.assertEqual(a.store(subject), BUDGET + 2)
             self.assertEqual(seqs(self.reader(second).drain(f"{stream}.C")), list(range(1, BUDGET + 3)))
-            self.assertIn("failed too often", first.trouble())
+            wait_until(lambda: "failed too often" in first.trouble(), "the reason in /healthz")
 
     def test_meta_and_route(self) -> None:
         nodes = self.form()
@@ -238,7 +238,7 @@ class Streams(ReplicaCase):
         a.create("T", subjects=["t"])
         fail(node.server, "meta")
         await_row(node.server, "meta", BUDGET, "failed")
-        self.assertIn(REASON, node.trouble())
+        wait_until(lambda: REASON in node.trouble(), "the reason in /healthz")
         self.assertEqual(a.store("s.a"), 1)
         self.cluster.await_health(self.others(node))
         for n in range(3):
