@@ -366,6 +366,7 @@ constexpr rule rules[] = {
   {"compression", "rtt_thresholds", round_trips},
   {"mqtt", "consumer_replicas", consumer_replicas},
   {"mqtt", "max_ack_pending", sixteen_bits},
+  {"mqtt", "max_session_bytes", size},
   {"jetstream", "strict", strict_bool},
   {"jetstream", "sync_interval", sync_interval},
   {"jetstream", "max_memory_store", memory_size},

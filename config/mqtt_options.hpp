@@ -20,8 +20,10 @@ struct mqtt_options {
   nanoseconds js_api_timeout{};                // 0: the default
   nanoseconds session_expiry{};                // 0: never
   std::string js_domain;
-  int64_t stream_replicas = 0;  // 0: up to 3
-  uint16_t max_ack_pending = 0; // 0: the default
+  int64_t stream_replicas = 0;   // 0: up to 3
+  int64_t max_session_bytes = 0; // 0: a share of the store's limit, -1: no limit
+  uint16_t max_ack_pending = 0;  // 0: the default
+  bool bind_sessions = false;
   bool reject_qos2_publish = false;
   bool downgrade_qos2_subscribe = false;
 

@@ -347,6 +347,11 @@ constexpr option_row blocks[] = {
     {"mqtt", "stream_replicas", integer, "0", live, built, "Replicas of new streams; 0: up to 3."},
     {"mqtt", "session_expiry", duration, "0", live, built,
      "Troupe only: time after which the session of an absent client ends; 0: never."},
+    {"mqtt", "max_session_bytes", bytes, "0", live, built,
+     "Troupe only: bytes of messages beyond which an absent session ends; "
+     "0: a quarter of the store's limit, at most 1 GiB; -1: no limit."},
+    {"mqtt", "bind_sessions", boolean, "false", live, built,
+     "Troupe only: only its own user may resume, end or take over a session."},
     {"mqtt", "consumer_replicas", integer, "0", live, ignored, "Has no effect."},
     {"mqtt", "consumer_memory_storage", boolean, "false", live, ignored, "Has no effect: sessions have no consumers."},
     {"mqtt", "consumer_inactive_threshold consumer_auto_cleanup", duration, "0", live, built,

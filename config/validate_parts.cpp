@@ -201,6 +201,7 @@ result<void> check_mqtt(const server_options& o) {
   }
   if (mqtt.ack_wait < 0s) return bad("ack wait must be a positive value");
   if (mqtt.session_expiry < 0s) return bad("mqtt session_expiry must not be negative");
+  if (mqtt.max_session_bytes < -1) return bad("mqtt max_session_bytes must be a size, 0 or -1");
   if (mqtt.js_api_timeout < 0s) return bad("JS API timeout must be a positive value");
   return {};
 }

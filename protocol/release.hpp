@@ -56,6 +56,8 @@ inline constexpr level_feature private_transfers{
 inline constexpr level_feature migrated_jobs{2, "a migration keeps failed jobs"};
 inline constexpr level_feature addressed_redrive{
     2, "a redriven job goes only to the consumers where it died"};
+inline constexpr level_feature mqtt_records{
+    2, "MQTT sessions keep denied messages, and more than 4,096 subscriptions"};
 bool is_pinned_stream(const stream_config& config); // in jetstream/pinned_options.cpp
 bool is_pinned_consumer(const consumer_config& config);
 inline constexpr level_feature pinned_options{2, "metadata troupe.pinned", is_pinned_stream,
@@ -63,9 +65,10 @@ inline constexpr level_feature pinned_options{2, "metadata troupe.pinned", is_pi
 bool is_lazy_stream(const stream_config& config); // in jetstream/asset_options.cpp; O(log keys)
 inline constexpr level_feature lazy_syncs{2, "metadata troupe.sync", is_lazy_stream};
 inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,      copied_ids,
-    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,     pinned_options,
-    held_publishes,    private_transfers, migrated_jobs,        addressed_redrive, lazy_syncs};
+    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,
+    copied_ids,        kept_consumers,    spreading_leaders,    interleaved_pieces,
+    resumed_pulls,     pinned_options,    held_publishes,       private_transfers,
+    migrated_jobs,     addressed_redrive, lazy_syncs,           mqtt_records};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

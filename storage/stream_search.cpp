@@ -2,7 +2,9 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "protocol/subject/level_skipper.hpp"
 #include "protocol/subject/literal_prefix.hpp"
 #include "storage/index/subject_filters.hpp"
 #include "storage/match_search.hpp"
@@ -59,22 +61,27 @@ bool stream_store::subjects(
     if (const auto state = from <= filter ? subject(filter) : std::nullopt) visit(filter, *state);
     return false;
   }
-  bool more = false;
-  const std::string begin = std::max<std::string>(from, std::string{prefix});
-  index_.subjects().visit(begin, [&](std::string_view subject, message_index::entry e) {
+  bool more = false, seeks = false;
+  level_skipper skipper{filter};
+  const auto look = [&](std::string_view subject, message_index::entry e) {
     if (!subject.starts_with(prefix)) return false;
     if (at_most == 0) {
       more = true;
       from = subject;
       return false;
     }
-    const size_t cost = 1 + extra_steps(subject, filter);
+    const level_skipper::verdict found = skipper.look_at(subject);
+    seeks = found == level_skipper::verdict::seek;
+    const size_t cost = (seeks ? level_skipper::steps_of_seek : 1) + extra_steps(subject, filter);
     at_most -= std::min(at_most, cost);
     index_.steps += cost;
-    if (matches_filter(subject, filter) && index_.normalize(e))
+    if (found == level_skipper::verdict::match && index_.normalize(e))
       visit(subject, state_of(index_, subject, e));
-    return true;
-  });
+    return !seeks;
+  };
+  index_.subjects().visit(std::string{std::max<std::string_view>(from, prefix)}, look);
+  while (std::exchange(seeks, false))
+    index_.subjects().visit(std::string{skipper.target()}, look);
   return more;
 }
 

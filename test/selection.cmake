@@ -31,6 +31,7 @@ troupe_list(TROUPE_THOROUGH wire
   replicated.jetstream_api replicated.consumers_push)
 troupe_list(TROUPE_THOROUGH wire replicas_volumes)
 troupe_list(TROUPE_THOROUGH wire import_crash migrate_kills)
+troupe_list(TROUPE_THOROUGH wire mqtt_long)
 troupe_list(TROUPE_THOROUGH service package scenes)
 troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas backup_long)
 troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster troubles)

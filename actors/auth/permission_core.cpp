@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <utility>
 
 namespace troupe {
@@ -15,6 +16,25 @@ constexpr std::string_view blanks = " \t\r\n\f\v";
 
 uint32_t hash_of(std::string_view subject) {
   return static_cast<uint32_t>(std::hash<std::string_view>{}(subject));
+}
+
+/// FNV-1a over the sorted lines "+subject queue" of `allow` and "-subject queue" of `deny`.
+uint64_t hash_of_rules(const config::subject_permission& rules) {
+  std::set<std::string> lines;
+  const auto add = [&lines](char sign, const std::string& rule) {
+    const auto [subject, queue] = split_rule(rule);
+    lines.insert(std::string(1, sign).append(subject).append(" ").append(queue).append("\n"));
+  };
+  for (const std::string& rule : rules.allow)
+    add('+', rule);
+  for (const std::string& rule : rules.deny)
+    add('-', rule);
+  if (lines.empty()) return 0;
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const std::string& line : lines)
+    for (const char c : line)
+      hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
+  return std::max<uint64_t>(hash, 1);
 }
 
 } // namespace
@@ -49,20 +69,22 @@ std::shared_ptr<const permission_set> permission_set::make(const config::permiss
   const auto& subscribe = rules.subscribe ? *rules.subscribe : nothing;
   if (!publish.allow.empty() || rules.responses) set->publish_allow_.emplace();
   for (const std::string& subject : publish.allow)
-    set->publish_allow_->add(subject);
+    if (set->publish_allow_->add(subject)) set->publish_entries_.push_back(subject);
   // A queue means nothing to a publish; the subject stays denied all the same.
   for (const std::string& subject : publish.deny)
     set->publish_deny_.add(split_rule(subject).first);
   if (!subscribe.allow.empty()) set->subscribe_allow_.emplace();
   for (const std::string& rule : subscribe.allow) {
     auto [subject, queue] = split_rule(rule);
-    set->subscribe_allow_->add(subject, queue);
+    if (set->subscribe_allow_->add(subject, queue) && is_below_jetstream(subject))
+      set->jetstream_subscribe_entries_.push_back(std::move(subject));
   }
   for (const std::string& rule : subscribe.deny) {
     auto [subject, queue] = split_rule(rule);
     if (set->subscribe_deny_.add(subject, queue))
       set->subscribe_deny_list_.push_back({std::move(subject), std::move(queue)});
   }
+  set->read_rights_ = hash_of_rules(subscribe);
   return set;
 }
 

@@ -27,6 +27,8 @@ namespace troupe {
 /// "subject queue" taken apart; an empty subject if there are more words, or none.
 std::pair<std::string, std::string> split_rule(std::string_view rule);
 
+constexpr bool is_below_jetstream(std::string_view subject) { return subject.starts_with("$JS."); }
+
 class permission_set {
 public:
   /// Rules that are no valid subject are left out; a list of nothing else then allows nothing.
@@ -52,6 +54,16 @@ public:
   /// Whether `delivers` depends on the queue.
   bool denies_queues() const { return subscribe_deny_.has_queues(); }
 
+  /// 0 without subscribe rules, else their hash, whatever their order. Stored MQTT sessions keep
+  /// it, so it must not change between releases.
+  uint64_t read_rights() const { return read_rights_; }
+  /// The `allow` list for publishes.
+  const std::vector<std::string>& publish_entries() const { return publish_entries_; }
+  /// The subjects below `$JS.` in the `allow` list for subscriptions.
+  const std::vector<std::string>& jetstream_subscribe_entries() const {
+    return jetstream_subscribe_entries_;
+  }
+
 private:
   struct deny_rule {
     std::string subject;
@@ -64,6 +76,8 @@ private:
   filter_set subscribe_deny_;
   std::vector<deny_rule> subscribe_deny_list_;
   std::optional<config::response_permission> responses_;
+  std::vector<std::string> publish_entries_, jetstream_subscribe_entries_;
+  uint64_t read_rights_ = 0;
 };
 
 /// Remembers a yes or no for up to 128 subjects; forgets at random what it has no room for. Costs

@@ -22,6 +22,7 @@ public:
         is_troupe_(is_troupe) {}
 
   bool is_restricted() const override { return rules_ || border_ != api_border::open; }
+  bool has_permissions() const override { return rules_ != nullptr; }
   bool may_announce(std::string_view filter) const override {
     // A sender must not stamp its publishes unless the receipts get back to it.
     if (rules_ && filter.starts_with(probe_prefix) && !rules_->exports(receipt_subject(1)))

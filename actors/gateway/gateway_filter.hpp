@@ -22,6 +22,7 @@ public:
   }
 
   bool is_restricted() const override { return optimistic_ || border_ != api_border::open; }
+  bool has_permissions() const override { return false; }
   bool may_send(std::string_view account, std::string_view subject,
                 std::string_view queue) const override {
     return links::may_cross_outward(border_, subject, queue)
@@ -46,6 +47,7 @@ public:
       : own_cluster_(std::move(own_cluster)), border_(border) {}
 
   bool is_restricted() const override { return border_ != api_border::open; }
+  bool has_permissions() const override { return false; }
   bool may_announce(std::string_view filter) const override {
     return links::may_cross_inward(border_, filter);
   }

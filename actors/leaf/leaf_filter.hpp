@@ -20,6 +20,7 @@ public:
       : permissions_(std::move(permissions)) {}
 
   bool is_restricted() const override { return true; }
+  bool has_permissions() const override { return permissions_->has_rules(); }
   bool may_announce(std::string_view filter) const override {
     return permissions_->may_announce(filter);
   }

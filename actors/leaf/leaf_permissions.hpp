@@ -31,6 +31,7 @@ public:
   }
   /// Whether a subject within `filter` may pass for some subscriber.
   bool passes_some(std::string_view filter) const { return !lists_ || judge_some(filter); }
+  bool has_rules() const { return lists_ != nullptr; }
 
 private:
   struct lists {
@@ -89,6 +90,9 @@ public:
   }
 
   bool allows_responses() const { return responses_ != nullptr; }
+  bool has_rules() const {
+    return user_in_.has_rules() || user_out_.has_rules() || in_.has_rules() || out_.has_rules();
+  }
 
   passage judge_interest(std::string_view filter) const;
   /// Uses up a response if the message is allowed as one.

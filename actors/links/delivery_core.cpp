@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "actors/routing/handover_order.hpp"
+#include "actors/routing/live_marker.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/peer/hop_marker.hpp"
 #include "protocol/text_scan.hpp"
@@ -120,7 +121,10 @@ bool delivery_core::make_plan(const routing::match_result& found, std::string_vi
       continue;
     }
     holds = false;
-    if (is_named(how, group.name)) pick(group, found, subject, how);
+    if (!is_named(how, group.name)) continue;
+    if (!routing::follows_markers(group.name, how.hops)
+        || !pick_by_markers(group.name, found, subject, how))
+      pick(group, found, subject, how, how.hops < max_queue_hops);
   }
   return holds;
 }
@@ -180,8 +184,9 @@ bool delivery_core::pick_for_handover(const routing::queue_match& group,
 }
 
 /// One pass: each claim of the best rank so far replaces the choice by its share of their weight.
-void delivery_core::pick(const routing::queue_match& group, const routing::match_result& found,
-                         std::string_view subject, const reach& how) {
+/// Returns whether it found one.
+bool delivery_core::pick(const routing::queue_match& group, const routing::match_result& found,
+                         std::string_view subject, const reach& how, bool may_pass_on) {
   const interest_source* chosen = nullptr;
   queue_rank best = queue_rank::none;
   uint64_t weight = 0;
@@ -189,7 +194,7 @@ void delivery_core::pick(const routing::queue_match& group, const routing::match
     for (const claim& c : interest_.filter_of(*indexed).claims) {
       const queue_rank rank = is_within(how, *c.by) ? rank_of(c.by->kind) : queue_rank::passed_on;
       if (rank > best || !is_usable(*c.by, subject, group.name, how)) continue;
-      if (rank == queue_rank::passed_on && how.hops >= max_queue_hops) continue;
+      if (rank == queue_rank::passed_on && !may_pass_on) continue;
       if ((rank == queue_rank::passed_on || how.hops > 0) && !takes_passed_on(*c.by, found, how))
         continue;
       if (chosen == nullptr || rank < best) {
@@ -203,9 +208,17 @@ void delivery_core::pick(const routing::queue_match& group, const routing::match
         if (std::uniform_int_distribution<uint64_t>(1, weight)(random_) <= c.weight) chosen = c.by;
       }
     }
-  if (chosen == nullptr) return;
+  if (chosen == nullptr) return false;
   const auto hops = static_cast<uint8_t>(how.hops + (best == queue_rank::passed_on ? 1 : 0));
   target_of(*chosen, hops).queues.push_back(group.name);
+  return true;
+}
+
+/// Only markers within reach count: another may belong to the member that has just declined.
+bool delivery_core::pick_by_markers(std::string_view queue, const routing::match_result& found,
+                                    std::string_view subject, const reach& how) {
+  const routing::queue_members markers = routing::markers_of(interest_.index(), subject, queue);
+  return pick({queue, markers.local, {}, 0, 0}, found, subject, how, false);
 }
 
 } // namespace troupe::links

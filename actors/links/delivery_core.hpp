@@ -87,8 +87,10 @@ private:
                        const reach& how) const;
   bool pick_for_handover(const routing::queue_match& group, const routing::match_result& found,
                          std::string_view subject, const reach& how);
-  void pick(const routing::queue_match& group, const routing::match_result& found,
-            std::string_view subject, const reach& how);
+  bool pick(const routing::queue_match& group, const routing::match_result& found,
+            std::string_view subject, const reach& how, bool may_pass_on);
+  [[gnu::cold]] bool pick_by_markers(std::string_view queue, const routing::match_result& found,
+                                     std::string_view subject, const reach& how);
   delivery_target& target_of(const interest_source& source, uint8_t hops);
 
   interest_core& interest_;

@@ -140,6 +140,7 @@ public:
 
   /// Each subscription of the result stands for a filter.
   const routing::match_result& match(std::string_view subject) { return index_.match(subject); }
+  const routing::shard_core& index() const { return index_; }
   const wanted_filter& filter_of(const routing::subscription& indexed) const {
     uint32_t id = 0;
     std::memcpy(&id, indexed.sid().data(), sizeof id);

@@ -2,6 +2,7 @@
 
 #include <unordered_map>
 
+#include "actors/routing/live_marker.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "protocol/headers.hpp"
 
@@ -19,6 +20,7 @@ public:
 
   void add(const wanted_filter& filter) {
     if (shadows_.contains(&filter) || filter.text.starts_with(loop_detection_prefix)) return;
+    if (routing::is_marker_group(filter.queue())) return; // it speaks of its own account
     const auto there = import_.filter_there(filter.subject());
     if (!there) return;
     if (auto* const shadow = shard_.subscribe(this, *there, filter.queue(), "leaf"))

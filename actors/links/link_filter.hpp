@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/routing/live_marker.hpp"
 #include "protocol/peer/encoder.hpp"
 #include "protocol/peer/parser.hpp"
 
@@ -34,6 +35,13 @@ public:
     return true;
   }
   virtual bool may_trace_to(std::string_view /*subject*/) const { return true; }
+
+  /// Whether permissions may stop a client's message, in either direction.
+  virtual bool has_permissions() const { return is_restricted(); }
+  /// A live marker promises that its member gets each message, which such a link cannot keep.
+  bool stops_group(std::string_view queue) const {
+    return routing::is_marker_group(queue) && has_permissions();
+  }
 
   /// Whether routing applies this operation of the other server. It may be rewritten.
   virtual bool takes_interest(peer_op& /*change*/) { return true; }

@@ -61,7 +61,7 @@ void link_proxy::restrict(std::unique_ptr<link_filter> filter) {
   directory_.restrict(
       *this, [&] { use(std::move(filter)); },
       [&](std::string_view subject, std::string_view queue) {
-        return filter_->keeps_interest(subject, queue);
+        return filter_->keeps_interest(subject, queue) && !filter_->stops_group(queue);
       });
   if (is_leaf_connection(role().kind))
     gauges_->subscriptions = directory_.count_interest(*this, role().account);
@@ -95,6 +95,7 @@ void link_proxy::take_interest(peer_op change) {
     answered_probe_ = change.weight;
     return;
   }
+  if (change.kind == peer_op_kind::subscribe && filter_->stops_group(change.queue)) return;
   if (facts_.has_loop || !filter_->takes_interest(change)) return;
   if (!directory_.on_interest(*this, change)) {
     facts_.has_loop = true;

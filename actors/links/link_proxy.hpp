@@ -75,8 +75,8 @@ public:
     touch();
   }
   bool is_probing() const override { return answered_probe_ != last_probe_; }
-  bool may_announce(std::string_view filter, std::string_view) const override {
-    return filter_->may_announce(filter);
+  bool may_announce(std::string_view filter, std::string_view queue) const override {
+    return filter_->may_announce(filter) && !filter_->stops_group(queue);
   }
   bool may_send(std::string_view account, std::string_view subject,
                 std::string_view queue) override {

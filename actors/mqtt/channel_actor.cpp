@@ -8,6 +8,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "actors/routing/live_marker.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/subject/account_functions.hpp"
@@ -144,6 +145,10 @@ bool channel_actor::has_interest(std::string_view subject, std::string_view own_
          || std::ranges::any_of(found.queues, [&](const routing::queue_match& group) {
               return group.name != own_queue;
             });
+}
+
+std::vector<std::string> channel_actor::live_groups(std::string_view subject) {
+  return routing::live_groups_in(shard().core(), subject);
 }
 
 bool channel_actor::has_retained_memory() {

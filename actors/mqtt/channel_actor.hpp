@@ -37,6 +37,7 @@ private:
     return account_agent::send(message, reply);
   }
   bool has_interest(std::string_view subject, std::string_view own_queue) override;
+  std::vector<std::string> live_groups(std::string_view subject) override;
   void listen(const std::string& filter) override { subscribe(filter); }
   bool has_retained_memory() override;
   void work_soon() override { soon(); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/mqtt/channel/account_channel.hpp"
 #include "actors/mqtt/channel/channel_member.hpp"
 #include "actors/mqtt/packet_trace.hpp"
 #include "protocol/mqtt/sparkplug.hpp"
@@ -21,7 +22,13 @@ feed_terms delivery_core::terms_for_store() const {
   constexpr int64_t most_bytes = int64_t{1} << 20;
   return {std::min(context_.options().window(), receive_maximum_),
           static_cast<uint32_t>(
-              std::clamp<int64_t>(context_.settings().max_pending / 8, 1, most_bytes))};
+              std::clamp<int64_t>(context_.settings().max_pending / 8, 1, most_bytes)),
+          feed_level::all, context_.port.read_rights()};
+}
+
+void delivery_core::follow_terms(nanos now) {
+  context_.member->set_terms(terms_for_store());
+  if (window_) send_queued(now);
 }
 
 // -- the kinds of messages
@@ -99,11 +106,6 @@ std::optional<message_view> delivery_core::view_of(const stored_delivery& what,
                                                    const subscription_set& subscriptions,
                                                    delivery& how, buffer*& owner) {
   const message_parts& from = what.message;
-  // Another user may have resumed the session, and a reload may have taken a permission.
-  if (!context_.port.may_subscribe(from.subject, share_name_of(what.how.queue))) {
-    if (!what.how.queue.empty()) context_.port.note_loss(loss::shared, from.subject);
-    return std::nullopt;
-  }
   delivery_terms terms = subscriptions.terms_for(from.subject, what.how.queue);
   how = {nullptr,
          std::move(terms.subscription_ids),
@@ -118,6 +120,19 @@ std::optional<message_view> delivery_core::view_of(const stored_delivery& what,
 bool delivery_core::deliver_stored(const stored_delivery& what,
                                    const subscription_set& subscriptions, nanos now) {
   const uint64_t serial = what.how.serial;
+  // Another user may have resumed the session, and a reload may have taken a permission.
+  const std::string_view subject = what.message.subject, queue = what.how.queue;
+  if (!what.how.is_released && !context_.port.may_subscribe(subject, share_name_of(queue))) {
+    const bool is_under_way = serial <= last_stored_ && window_
+                              && (window_->find_stored(serial) || window_->has_queued(serial));
+    last_stored_ = std::max(last_stored_, serial);
+    if (is_under_way) return true;
+    const bool is_subscribed = subscriptions.has_match(subject, queue);
+    if (is_subscribed && !queue.empty() && context_.member->channel().level() < mqtt_records.since)
+      context_.port.note_loss(loss::shared, subject);
+    context_.member->decline(serial, is_subscribed);
+    return true;
+  }
   if (serial <= last_stored_) {
     if (what.how.is_repeat) on_repetition(what, subscriptions);
     return what.how.is_repeat;

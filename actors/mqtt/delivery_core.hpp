@@ -27,6 +27,8 @@ public:
   /// Takes the client's limits from the properties of its CONNECT.
   void limit(const properties& connect);
   feed_terms terms_for_store() const;
+  /// After a reload.
+  void follow_terms(nanos now);
 
   /// The bytes that `m` has added to the backlog; 0: it is left out.
   size_t deliver(const routing::message& m, delivery_terms& terms, nanos now);

@@ -1,5 +1,6 @@
 #include "actors/mqtt/mqtt_connection.hpp"
 
+#include <algorithm>
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
@@ -23,16 +24,18 @@ struct loss_words {
 };
 
 loss_words words_of(loss what) {
-  static constexpr std::array<loss_words, 7> all{{
+  static constexpr std::array<loss_words, 9> all{{
       {"no topic", "a message is not delivered, since its subject is no valid topic"},
       {"too large",
        "a message is not delivered, since it exceeds the client's Maximum Packet Size"},
       {"header", "a header is left out, since it is no valid property"},
-      {"retained", "retained messages are not delivered, since JetStream does not answer"},
+      {"retained", "retained messages come late, since JetStream does not answer"},
       {"session", "a session is not kept, since its account has no JetStream"},
-      {"subscription", "a resumed session loses a subscription that its user may not have"},
+      {"subscription", "a subscription of a resumed session rests, since its user may not have it"},
       {"shared",
        "a message of a stored shared subscription is dropped, since its member may not have it"},
+      {"will", "a will is dropped, since its user may not publish it"},
+      {"qos 2", "a retained message with QoS 2 is left out, since reject_qos2_publish is set"},
   }};
   return all[static_cast<size_t>(what)];
 }
@@ -96,7 +99,7 @@ claim_outcome mqtt_connection::claim_id(std::optional<nanos> first_asked_at) {
   if (client_.closing()) return claim_outcome::outdated;
   const routing::account* account = &client_.access.account();
   const client_directory::answer result = shared_.service->directory.claim(
-      {account, core_.client_id()}, {caf::weak_actor_ptr(ctrl()), home().now(), first_asked_at},
+      {account, core_.takeover_id()}, {caf::weak_actor_ptr(ctrl()), home().now(), first_asked_at},
       mqtt_core::takeover_pause);
   if (result.outcome == claim_outcome::too_soon)
     log_error("The client id changes hands within a second: give each device an id of its own");
@@ -110,17 +113,17 @@ claim_outcome mqtt_connection::claim_id(std::optional<nanos> first_asked_at) {
 
 bool mqtt_connection::defer_takeover() {
   if (!claimed_in_ || !core_.is_accepted()) return false;
-  shared_.service->directory.begin_draining({claimed_in_, core_.client_id()});
+  shared_.service->directory.begin_draining({claimed_in_, core_.takeover_id()});
   return true;
 }
 
 bool mqtt_connection::is_id_draining() {
-  return shared_.service->directory.is_draining({claimed_in_, core_.client_id()});
+  return shared_.service->directory.is_draining({claimed_in_, core_.takeover_id()});
 }
 
 /// Its successor waits for the end of the actor.
 std::shared_ptr<void> mqtt_connection::lease_id() {
-  if (claimed_in_) shared_.service->directory.note_closed({claimed_in_, core_.client_id()});
+  if (claimed_in_) shared_.service->directory.note_closed({claimed_in_, core_.takeover_id()});
   return std::make_shared<caf::strong_actor_ptr>(ctrl());
 }
 
@@ -135,7 +138,7 @@ void mqtt_connection::on_predecessor_down() {
 
 void mqtt_connection::release_id() {
   if (const routing::account* account = std::exchange(claimed_in_, nullptr))
-    shared_.service->directory.release({account, core_.client_id()});
+    shared_.service->directory.release({account, core_.takeover_id()});
 }
 
 /// MQTT cannot tell a client that one subscription has ended. It learns it when it connects again.
@@ -150,7 +153,7 @@ void mqtt_connection::shut(closed_reason reason) {
     if (core_.subscriptions().size() > 0) throw;
     log_error(std::string("internal failure: ") + e.what());
   }
-  if (claimed_in_) shared_.service->directory.end_draining({claimed_in_, core_.client_id()});
+  if (claimed_in_) shared_.service->directory.end_draining({claimed_in_, core_.takeover_id()});
   // The end of a keep alive counts as a read error, after which nothing else flushes.
   if (reason == closed_reason::read_error) client_.pacing.flush();
 }
@@ -183,6 +186,15 @@ bool mqtt_connection::publish(const routed_publish& message) {
   // A will is published within a flush.
   if (client_.is_open() && !message.has_waited) home().run_early_flushes();
   return is_delivered;
+}
+
+bool mqtt_connection::may_name_reply(std::string_view subject) {
+  account_access& access = client_.access;
+  const auto is_open = [&](std::string_view to) { return access.may_reach_api(to, false); };
+  return is_open(subject)
+         && (!access.maps_subjects()
+             || std::ranges::all_of(access.shard().links()->mappings.destinations_of(subject),
+                                    is_open));
 }
 
 void mqtt_connection::allow_response(std::string_view block) {
@@ -250,7 +262,7 @@ void mqtt_connection::before_flush() {
 int64_t mqtt_connection::unix_ms() const { return cluster_time() / 1'000'000; }
 
 void mqtt_connection::note_loss(loss what, std::string_view subject) {
-  static std::array<observe::log_interval, 7> intervals;
+  static std::array<observe::log_interval, 9> intervals;
   const loss_words words = words_of(what);
   observe::incident event;
   event.kind = observe::incident_kind::mqtt_left_out;

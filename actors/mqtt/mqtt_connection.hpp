@@ -125,10 +125,16 @@ private:
     return client_.access.shard().map(subject);
   }
   bool may_publish(std::string_view subject) override {
-    return client_.access.may_publish(subject);
+    return client_.access.may_reach_api(subject, false) && client_.access.may_publish(subject);
   }
   bool may_subscribe(std::string_view subject, std::string_view group) override {
-    return client_.access.may_subscribe(subject, group);
+    return client_.access.may_reach_api(subject, true)
+           && client_.access.may_subscribe(subject, group);
+  }
+  bool may_name_reply(std::string_view subject) override;
+  uint64_t read_rights() const override { return client_.access.read_rights(); }
+  void set_live_member(routing::subscription& sub, bool is_live) override {
+    client_.access.set_live_member(sub, is_live);
   }
   void allow_response(std::string_view block) override;
   bool publish(const routed_publish& message) override;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/mqtt/channel/account_channel.hpp"
+#include "actors/mqtt/closing_codes.hpp"
 #include "actors/mqtt/packet_trace.hpp"
 #include "protocol/rollback.hpp"
 
@@ -14,47 +15,15 @@ namespace {
 /// The fixed header, the longest topic with its length, and a packet id.
 constexpr size_t publish_overhead_bytes = 65'544;
 
-reason code_of(closed_reason why, bool is_lame_duck) {
-  switch (why) {
-  case closed_reason::server_shutdown:
-    return is_lame_duck ? reason::use_another_server : reason::server_shutting_down;
-  case closed_reason::duplicate_client_id:
-    return reason::session_taken_over;
-  case closed_reason::kicked:
-    return reason::administrative_action;
-  case closed_reason::authentication_expired:
-    return reason::maximum_connect_time;
-  case closed_reason::authentication_failure:
-  case closed_reason::credentials_revoked:
-  case closed_reason::missing_account:
-  case closed_reason::proxy_not_trusted:
-  case closed_reason::proxy_required:
-  case closed_reason::tls_handshake_failure:
-    return reason::not_authorized;
-  case closed_reason::max_connections_exceeded:
-  case closed_reason::max_account_connections_exceeded:
-  case closed_reason::max_subscriptions_exceeded:
-    return reason::quota_exceeded;
-  default:
-    return reason::unspecified_error;
-  }
-}
-
-closed_reason closed_reason_of(reason code) {
-  if (code == reason::packet_too_large) return closed_reason::max_payload_exceeded;
-  if (code == reason::quota_exceeded || code == reason::server_unavailable)
-    return closed_reason::session_store_failure;
-  if (code == reason::not_authorized) return closed_reason::authentication_failure;
-  if (code == reason::unsupported_protocol_version)
-    return closed_reason::bad_client_protocol_version;
-  return closed_reason::protocol_violation;
-}
-
-/// The client is gone, or would not read it.
-bool takes_last_words(closed_reason why) {
-  using enum closed_reason;
-  return why != client_closed && why != read_error && why != write_error
-         && why != slow_consumer_pending_bytes && why != slow_consumer_write_deadline;
+/// Whether a stored subscription gets that message from the store.
+bool comes_from_store(const routing::subscription& sub, const routing::message& m) {
+  const std::string_view block = m.headers();
+  if (m.by_import || flags_of(block).qos == 0) return false;
+  if (is_plain_block(block)) return true;
+  if (is_republished(block)) return false;
+  const std::string_view live = live_groups_of(block), sid = sub.sid();
+  return live.empty() || !static_cast<const subscription&>(*sub.owner).is_shared
+         || live.find(live_mark_of(sid.substr(0, sid.find(' ')))) == std::string_view::npos;
 }
 
 /// Of a PUBLISH that is not decoded yet.
@@ -85,6 +54,21 @@ void mqtt_core::begin(nanos now) {
   last_activity_ = now;
 }
 
+void mqtt_core::use(const session_rules& rules) {
+  context_.rules = rules;
+  if (is_closed_ || !context_.member) return;
+  deliveries_.follow_terms(context_.port.now());
+  if (context_.options().bind_sessions != (bound_id_ != nullptr))
+    close_unless_stored("The client has to connect again, since bind_sessions has changed");
+}
+
+void mqtt_core::close_unless_stored(std::string_view why) {
+  const channel_member& member = *context_.member;
+  if (is_closed_ || member.is_kept() || member.is_attaching()) return;
+  publishes_.drop_will();
+  end(why, closed_reason::session_store_failure);
+}
+
 bool mqtt_core::reads(bool is_held) const {
   if (phase_ != phase::connected) return phase_ == phase::awaiting_connect;
   return !is_paused_ && (!is_held || publishes_.is_read_while_held(awaits_acks()));
@@ -111,7 +95,7 @@ size_t mqtt_core::on_bytes(std::string_view in, nanos now) {
   const rollback parsed([this] { is_parsing_ = false; });
   frame next;
   while (used < in.size() && !is_closed_ && reads(false)) {
-    flaw bad = read_frame(in.substr(used), max_packet_bytes(), next);
+    flaw bad = read_frame(in.substr(used), max_packet_bytes(), next, context_.is_v3_1);
     if (!connect_received() && next.type != packet_type::connect)
       bad = violation("the first packet is no CONNECT: this port speaks MQTT");
     if (!bad && !next.is_whole) {
@@ -127,7 +111,7 @@ size_t mqtt_core::on_bytes(std::string_view in, nanos now) {
         context_.port.trace(traced_packet(next, context_.level));
       bad = handle(next, now);
     }
-    if (bad) fail(bad);
+    if (bad) fail(bad, next.bytes);
     is_paused_ = context_.member && context_.member->steps.is_full();
   }
   if (retained_) advance_retained(now);
@@ -170,31 +154,6 @@ flaw mqtt_core::handle(const frame& in, nanos now) {
   }
 }
 
-flaw mqtt_core::on_filters(const frame& in, nanos now) {
-  filter_packet packet;
-  if (const flaw bad = decode_filters(in, context_.level, packet)) return bad;
-  std::vector<std::string> subjects;
-  filter_change change =
-      subscriptions_.handle(packet, retained_ && retained_->is_full() ? nullptr : &subjects);
-  channel_member& member = *context_.member;
-  change.wants_retained = !subjects.empty();
-  if (change.wants_retained) {
-    if (!retained_)
-      retained_ =
-          std::make_unique<retained_reader>(context_, subscriptions_, deliveries_, page_requests_);
-    retained_->add(subjects);
-    deliveries_.hold();
-  }
-  if (!change.edits.empty() || !member.steps.empty()) {
-    member.steps.change(std::move(change));
-    return {};
-  }
-  if (change.wants_retained) member.set_level(feed_level::own_only);
-  on_filters_changed(change);
-  if (retained_) advance_retained(now);
-  return {};
-}
-
 flaw mqtt_core::on_disconnect(const frame& in) {
   disconnect_packet packet;
   if (const flaw bad = decode_disconnect(in, context_.level, packet)) return bad;
@@ -220,7 +179,7 @@ mqtt_core::taken mqtt_core::deliver(const routing::subscription& sub, const rout
   if (terms.is_stored || terms.is_pending) {
     // A message that a live subscription has to get may reach the store ahead of a new one.
     const bool may_be_missed = !terms.is_stored && terms.is_live;
-    if (!m.by_import && !may_be_missed && flags_of(m.headers()).qos > 0) return {0, true};
+    if (!may_be_missed && comes_from_store(sub, m)) return {0, true};
     terms.qos = may_be_missed ? 0 : 1; // its session cannot remember a live delivery
   }
   const size_t bytes = deliveries_.deliver(m, terms, now);
@@ -236,6 +195,8 @@ flaw mqtt_core::on_connect(const frame& in, nanos now) {
   own.body = pending_->body;
   const flaw bad = decode_connect(own, packet);
   context_.level = packet.level.value_or(version::v3_1_1);
+  context_.is_v3_1 = packet.is_v3_1;
+  context_.is_bridge = packet.is_bridge;
   phase_ = phase::logging_in;
   phase_ends_ = nanos::max();
   last_activity_ = now;
@@ -275,6 +236,9 @@ void mqtt_core::login_done(const auth_outcome& outcome, nanos now) {
     if (const flaw bad = publishes_.keep_will(*packet.will)) return fail(bad);
   if (context_.bounds.subscriptions(context_.settings()) == 0)
     return end(err_text::max_subscriptions, closed_reason::max_subscriptions_exceeded);
+  if (context_.options().bind_sessions)
+    bound_id_ =
+        std::make_unique<std::string>((client_id_ + '\0').append(context_.port.user_name()));
   take_id(std::nullopt, now);
 }
 
@@ -311,11 +275,9 @@ void mqtt_core::attach(nanos now) {
   phase_ = phase::attaching;
   phase_ends_ = now + (is_clean ? clean_patience : context_.options().store_patience());
   context_.member = &channel->join(*this);
-  attach_op request{.client_id = client_id_,
-                    .user = std::string(context_.port.user_name()),
-                    .kind = packet.clean_start ? attach_kind::starts_new : attach_kind::resumes,
-                    .expiry_s = expiry_s_,
-                    .feed = deliveries_.terms_for_store()};
+  attach_op request = new_request();
+  request.kind = packet.clean_start ? attach_kind::starts_new : attach_kind::resumes;
+  request.expiry_s = expiry_s_;
   // A node that crashes publishes nothing, and only other nodes would be left to miss that.
   const channel_terms& terms = channel->port().terms();
   if (terms.stores_wills && (expiry_s_ > 0 || terms.is_linked))
@@ -325,7 +287,18 @@ void mqtt_core::attach(nanos now) {
   context_.member->attach(std::move(request));
 }
 
+attach_op mqtt_core::new_request() const {
+  return {.client_id = client_id_,
+          .user = std::string(context_.port.user_name()),
+          .feed = deliveries_.terms_for_store(),
+          .is_bound = bound_id_ != nullptr};
+}
+
 void mqtt_core::on_attach_deadline(nanos now) {
+  account_channel& channel = context_.member->channel();
+  channel.search_again(); // a will may wait for a stream that was deleted
+  if (channel.is_cut_off() && context_.member->stores_will())
+    return fail({reason::server_unavailable, "this server is cut off from the session store"});
   if (pending_->packet.clean_start && expiry_s_ == 0) return accept({}, now);
   const uint64_t moved = context_.member->move_progress();
   if (std::exchange(pending_->moved, moved) != moved)
@@ -335,6 +308,8 @@ void mqtt_core::on_attach_deadline(nanos now) {
 }
 
 void mqtt_core::on_attached(attach_outcome outcome) {
+  if (!is_closed_ && outcome.code == reason::not_authorized)
+    return fail({outcome.code, "the session belongs to another user, and bind_sessions is set"});
   if (is_closed_ || phase_ != phase::attaching) return;
   const bool is_clean = pending_->packet.clean_start && expiry_s_ == 0;
   if (is_failure(outcome.code) && !is_clean)
@@ -351,11 +326,9 @@ void mqtt_core::on_attached(attach_outcome outcome) {
   }
   context_.is_durable = outcome.is_kept && !is_clean;
   publishes_.resume(std::move(outcome.unreleased));
-  for (const stored_filter& filter : outcome.filters) {
-    if (subscriptions_.restore(filter)) continue;
-    context_.port.note_loss(loss::subscription, filter.subject);
-    context_.member->forget(filter);
-  }
+  for (const stored_filter& filter : outcome.filters)
+    if (!subscriptions_.restore(filter))
+      context_.port.note_loss(loss::subscription, filter.subject);
   const nanos now = context_.port.now();
   accept(outcome, now);
   for (const packet_id id : outcome.released)
@@ -384,7 +357,8 @@ void mqtt_core::accept(const attach_outcome& outcome, nanos now) {
   if (context_.options().reject_qos2_publish) append_property(props, {maximum_qos, 1});
   if (packet.client_id.empty())
     append_property(props, {.id = assigned_client_id, .data = client_id_});
-  context_.send(encode_connack(context_.level, reason::success, props, outcome.was_present));
+  context_.send(encode_connack(context_.level, reason::success, props,
+                               outcome.was_present && !context_.is_v3_1));
 }
 
 // -- the channel
@@ -400,39 +374,10 @@ void mqtt_core::on_receipt_stored(uint64_t serial) {
   if (!is_closed_) deliveries_.on_receipt_stored(serial, context_.port.now());
 }
 
-void mqtt_core::on_page(parcel in) {
-  if (!is_closed_ && retained_) retained_->on_page(in, context_.port.now());
-}
-
 /// A later message must not be acknowledged behind one that 3.1.1 cannot refuse.
 void mqtt_core::on_outcome(packet_type answer, packet_id id, mqtt::reason code) {
   if (is_closed_) return;
   if (const flaw bad = publishes_.answer(answer, id, code)) fail(bad);
-}
-
-void mqtt_core::on_filters_changed(const filter_change& change) {
-  if (is_closed_) return;
-  std::string codes = change.codes;
-  for (const filter_change::edit& edit : change.edits) {
-    if (edit.removes) continue;
-    if (is_failure(static_cast<reason>(codes[edit.place]))) {
-      const bool stays = context_.member->channel().lacks_store();
-      subscriptions_.unstore(edit.filter, stays);
-      if (stays) codes[edit.place] = static_cast<char>(edit.filter.options.qos);
-    }
-    subscriptions_.confirm(edit.filter);
-  }
-  context_.send(encode_filter_ack(context_.level, change.answer, change.id, std::move(codes)));
-  if (change.wants_retained) retained_->on_subscribed();
-}
-
-void mqtt_core::advance_retained(nanos now) {
-  if (is_closed_) return;
-  retained_->advance(now);
-  if (!retained_->is_done()) return;
-  retained_.reset();
-  deliveries_.end_hold(now);
-  context_.member->set_level(feed_level::all);
 }
 
 void mqtt_core::on_progress() {
@@ -459,7 +404,7 @@ void mqtt_core::on_session_lost(closed_reason why) {
 }
 
 void mqtt_core::on_channel_end(closed_reason why) {
-  if (context_.member->stores_will()) publishes_.drop_will();
+  if (context_.member->stores_will() && !context_.member->has_unsent_will()) publishes_.drop_will();
   context_.member = nullptr;
   close(why, reason::success);
 }
@@ -529,8 +474,12 @@ void mqtt_core::end(std::string_view why, closed_reason reason) {
   close(reason, reason::success);
 }
 
-void mqtt_core::fail(const flaw& what) {
-  context_.port.log_error(std::string(what.text));
+void mqtt_core::fail(const flaw& what, size_t packet_bytes) {
+  std::string text(what.text);
+  if (what.code == reason::packet_too_large && packet_bytes > 0)
+    text += ": it has " + std::to_string(packet_bytes) + " bytes, and max_payload is "
+            + std::to_string(context_.max_payload());
+  context_.port.log_error(text);
   close(closed_reason_of(what.code), what.code);
 }
 
@@ -542,6 +491,7 @@ void mqtt_core::close(closed_reason reason, mqtt::reason code) {
 
 void mqtt_core::shut(closed_reason reason, bool is_lame_duck) {
   is_closed_ = true;
+  if (context_.member && context_.is_durable) context_.member->steps.take_deferred_filters();
   retained_.reset();
   subscriptions_.clear();
   deliveries_.clear();

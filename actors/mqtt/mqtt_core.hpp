@@ -1,4 +1,4 @@
-// A client's side of MQTT 3.1.1 and 5: what a session does for each packet, and when.
+// A client's side of MQTT 3.1, 3.1.1 and 5: what a session does for each packet, and when.
 //
 // Pure: bytes, messages and time come in, calls on `session_port` go out. One for each connection,
 // on its reactor. What is to outlive the connection goes to the store, through its channel.
@@ -68,7 +68,7 @@ public:
   void login_done(const auth_outcome& outcome, nanos now);
   void on_id_free(nanos now);
 
-  void use(const session_rules& rules) { context_.rules = rules; }
+  void use(const session_rules& rules);
   /// Ends a session that has more subscriptions than it may have now.
   void bound(const session_bounds& bounds);
   void end_if_barred();
@@ -81,6 +81,7 @@ public:
 
   bool connect_received() const { return phase_ != phase::awaiting_connect; }
   const std::string& client_id() const { return client_id_; }
+  std::string_view takeover_id() const override { return bound_id_ ? *bound_id_ : client_id_; }
   const sid_table& subscriptions() const { return subscriptions_.routed(); }
   session_figures figures() const;
   void delivered(nanos now);
@@ -101,15 +102,19 @@ private:
   void on_stored(const stored_delivery& what) override;
   void on_receipt_stored(uint64_t serial) override;
   void on_page(parcel in) override;
+  bool may_retain(std::string_view subject) override;
+  void on_kept(bool is_stored) override;
+  void on_store_found() override;
   bool on_response(const routing::message& m) override { return subscriptions_.offer(m); }
   void route(const routed_publish& message) override { context_.port.publish(message); }
   void on_outcome(packet_type answer, packet_id id, mqtt::reason code) override;
+  filter_change take_filters(const filter_change& waiting) override;
   void on_filters_changed(const filter_change& change) override;
   void on_progress() override;
   void on_session_lost(closed_reason why) override;
   void on_channel_end(closed_reason why) override;
   bool may_route(std::string_view subject) override { return publishes_.may_route(subject); }
-  std::string_view mqtt_client_id() const override { return client_id_; }
+  attach_op new_request() const override;
 
   size_t max_packet_bytes() const;
   flaw handle(const frame& in, nanos now);
@@ -119,11 +124,15 @@ private:
   void attach(nanos now);
   void accept(const attach_outcome& outcome, nanos now);
   void on_attach_deadline(nanos now);
+  void read_retained(const std::vector<std::string>& subjects);
   void advance_retained(nanos now);
   void leave_channel(bool was_accepted);
+  filter_change change_filters(const filter_packet& packet);
+  /// A takeover would miss it, so its will could follow the client's next connection.
+  void close_unless_stored(std::string_view why);
   flaw on_filters(const frame& in, nanos now);
   flaw on_disconnect(const frame& in);
-  void fail(const flaw& what);
+  void fail(const flaw& what, size_t packet_bytes = 0);
   void close(closed_reason reason, mqtt::reason code);
   nanos silence_deadline() const;
 
@@ -132,6 +141,7 @@ private:
   publish_core publishes_;
   delivery_core deliveries_;
   std::string client_id_;
+  std::unique_ptr<std::string> bound_id_;    // with its user, under `bind_sessions`
   std::unique_ptr<pending_connect> pending_; // from CONNECT to CONNACK
   std::unique_ptr<retained_reader> retained_;
   nanos phase_ends_ = nanos::max();

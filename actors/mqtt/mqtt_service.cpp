@@ -26,7 +26,7 @@ mqtt_service::mqtt_service(std::shared_ptr<node_context> node, driver_pool& driv
       memory_domain_("node-" + std::to_string(random_seed())), channels_(drivers.size()) {}
 
 jetstream::tenant_factory mqtt_service::tenant_factory() const {
-  return make_tenant_factory(board_);
+  return make_tenant_factory(board_, has_links_);
 }
 
 // -- actors

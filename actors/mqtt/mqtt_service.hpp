@@ -15,6 +15,7 @@
 #include "actors/jetstream/stream/stream_tenant.hpp"
 #include "actors/mqtt/client_directory.hpp"
 #include "actors/mqtt/node_board.hpp"
+#include "actors/mqtt/stream_tenants.hpp"
 #include "actors/reactor/driver_pool.hpp"
 #include "actors/session/node_context.hpp"
 #include "protocol/result.hpp"
@@ -27,8 +28,6 @@ struct inquiry;
 
 class mqtt_service : public std::enable_shared_from_this<mqtt_service> {
 public:
-  using link_test = bool (*)(const config::server_options&);
-
   mqtt_service(std::shared_ptr<node_context> node, driver_pool& drivers, link_test has_links);
 
   jetstream::tenant_factory tenant_factory() const;

@@ -53,7 +53,8 @@ void report_trouble(const std::string& account, std::string_view category, std::
   event.kind = observe::incident_kind::mqtt_store;
   event.category = category;
   event.account = account;
-  event.reason = std::move(text);
+  event.reason = text.substr(0, text.find("; last "));
+  if (event.reason != text) event.detail = std::move(text);
   observe::record_incident(std::move(event));
 }
 

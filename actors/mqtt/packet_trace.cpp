@@ -25,8 +25,9 @@ std::string publish_details(std::string_view topic, unsigned qos, bool retain, p
 std::string connect_details(const frame& in) {
   connect_packet p;
   if (decode_connect(in, p)) return {};
+  const std::string_view third = p.is_v3_1 ? "3.1" : "3.1.1";
   std::string out = fmt::format("clientID={} version={} keepAlive={}s", quoted_front(p.client_id),
-                                p.level == version::v5 ? "5" : "3.1.1", p.keep_alive_s);
+                                p.level == version::v5 ? "5" : third, p.keep_alive_s);
   if (p.will) out += " will=" + quoted_front(p.will->topic);
   if (!p.user.empty()) out += " username=" + quoted_front(p.user);
   return p.password.empty() ? out : out + " password=****";

@@ -107,7 +107,7 @@ flaw publish_core::convert(const publish_packet& packet, std::string& subject,
 /// Maps `subject`; it is empty afterwards if the message goes nowhere.
 bool publish_core::is_allowed(std::string& subject, std::string_view reply) const {
   session_port& port = context_.port;
-  const bool is_internal = subject.starts_with(internal_prefix);
+  const bool is_internal = subject[0] == '$' && subject.starts_with(internal_prefix);
   if (context_.rules.is_mapped && !is_internal)
     if (auto to = port.map_subject(subject)) subject = std::move(*to);
   if (subject.empty()) return true;
@@ -116,7 +116,9 @@ bool publish_core::is_allowed(std::string& subject, std::string_view reply) cons
     port.log_violation(subject, "Publish Violation - Subject " + go_quote(subject));
     return false;
   }
-  if (reply.empty() || !(is_reserved_reply(reply) || reply.starts_with(internal_prefix)))
+  if (reply.empty()
+      || (!is_reserved_reply(reply) && !reply.starts_with(internal_prefix)
+          && port.may_name_reply(reply)))
     return true;
   port.log_violation(reply, "Publish Violation - Reply " + go_quote(reply));
   return false;
@@ -149,6 +151,8 @@ std::optional<reason> publish_core::route(std::string& subject, queued_publish w
 }
 
 std::optional<reason> publish_core::send_on(const queued_publish& what) const {
+  routed_publish message = what.message;
+  std::string marked;
   if (channel_member* const member = context_.member) {
     account_channel& channel = member->channel();
     if (what.retain || !member->steps.is_clear() || (what.qos > 0 && !channel.lacks_store())) {
@@ -157,10 +161,13 @@ std::optional<reason> publish_core::send_on(const queued_publish& what) const {
       member->steps.publish(named);
       return std::nullopt;
     }
-    if (what.qos > 0)
-      channel.copy_for_others({what.message.subject, what.message.headers, what.message.body});
+    if (what.qos > 0) {
+      marked = channel.mark_live_groups({message.subject, message.headers, message.body});
+      if (!marked.empty()) message.headers = marked;
+      channel.copy_for_others({message.subject, message.headers, message.body});
+    }
   }
-  return context_.port.publish(what.message) ? reason::success : reason::no_matching_subscribers;
+  return context_.port.publish(message) ? reason::success : reason::no_matching_subscribers;
 }
 
 flaw publish_core::acknowledge(const publish_packet& packet, reason code) {
@@ -216,8 +223,10 @@ flaw publish_core::keep_will(const publish_packet& packet) {
   std::string_view block;
   if (const flaw bad = convert(packet, kept->subject, kept->headers, block)) return bad;
   if (kept->headers.block.empty()) kept->headers.block = block;
-  if (std::string mapped = kept->subject; !is_allowed(mapped, kept->headers.reply))
-    return {reason::not_authorized, "the user may not publish its will"};
+  if (std::string mapped = kept->subject; !is_allowed(mapped, kept->headers.reply)) {
+    context_.port.note_loss(loss::will, kept->subject);
+    return {};
+  }
   kept->payload = packet.payload;
   kept->expiry_s = expiry_in(packet.props);
   kept->delay_s = packet.props.number_or(property_id::will_delay, 0);
@@ -232,7 +241,7 @@ std::optional<stored_will> publish_core::will_to_store() const {
   if (!will_ || !is_allowed(subject, will_->headers.reply) || subject.empty()) return std::nullopt;
   std::string longest =
       retained_block(subject, will_->headers.block, true, {{}, context_.port.user_name()});
-  longest.append(expiry_line_bytes, ' ');
+  longest.append(expiry_line_bytes + will_id_line_bytes, ' ');
   if (!context_.member->channel().port().terms().carries(longest, will_->payload))
     return std::nullopt;
   return stored_will{std::move(subject), will_->headers.block, will_->payload, will_->delay_s,
@@ -249,9 +258,11 @@ void publish_core::publish_will() {
   if (!last) return;
   if (last->expiry_s)
     add_expiry(last->headers.block, context_.port.unix_ms() + int64_t{*last->expiry_s} * 1000);
-  route(
-      last->subject,
-      {{{}, last->headers.reply, last->headers.block, last->payload}, {}, last->qos, last->retain});
+  if (last->retain && context_.member) context_.member->check_own_will();
+  route(last->subject, {.message = {{}, last->headers.reply, last->headers.block, last->payload},
+                        .qos = last->qos,
+                        .retain = last->retain,
+                        .is_will = true});
 }
 
 } // namespace troupe::mqtt

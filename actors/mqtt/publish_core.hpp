@@ -30,7 +30,7 @@ public:
   /// Sends a PUBACK, PUBREC or PUBCOMP whose turn has come.
   flaw answer(packet_type type, packet_id id, reason code);
 
-  /// Checks a will as if it were published now, and keeps it.
+  /// Checks a will as if it were published now, and keeps it unless it is denied.
   flaw keep_will(const publish_packet& packet);
   void drop_will() { will_.reset(); }
   /// For the store, which publishes it then.

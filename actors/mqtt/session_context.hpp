@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "actors/mqtt/channel/member_client.hpp"
 #include "actors/mqtt/workspace.hpp"
@@ -30,7 +31,17 @@ enum class claim_outcome : uint8_t {
 };
 
 /// What a client did not get, or the server did not keep.
-enum class loss : uint8_t { no_topic, too_large, header, retained, session, subscription, shared };
+enum class loss : uint8_t {
+  no_topic,
+  too_large,
+  header,
+  retained,
+  session,
+  subscription,
+  shared,
+  will,
+  qos_2
+};
 
 class session_port : public routing::subscriber {
 public:
@@ -69,6 +80,11 @@ public:
   virtual std::optional<std::string> map_subject(std::string_view subject) = 0;
   virtual bool may_publish(std::string_view subject) = 0;
   virtual bool may_subscribe(std::string_view subject, std::string_view group) = 0;
+  /// Whether it may have others publish there.
+  virtual bool may_name_reply(std::string_view /*subject*/) { return true; }
+  /// Equal for logins that may read the same.
+  virtual uint64_t read_rights() const { return 0; }
+  virtual void set_live_member(routing::subscription&, bool /*is_live*/) {}
   /// For `allow_responses`: the client gets a message with this header block.
   virtual void allow_response(std::string_view block) = 0;
   /// Under a rate limit, before a PUBLISH of that size is taken. False: it stays in the input.
@@ -109,6 +125,7 @@ struct session_context {
   channel_member* member = nullptr; // from its client id on, unless the channel has ended
   version level = version::v3_1_1;
   bool is_durable = false; // the store has all of its session
+  bool is_v3_1 = false, is_bridge = false;
 
   const session_settings& settings() const { return *rules.settings; }
   const config::mqtt_options& options() const { return *rules.options; }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/jetstream/commit/commit_log.hpp"
+#include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/mqtt/channel/api_calls.hpp"
@@ -29,10 +30,23 @@ int64_t wall_ns_of(int64_t unix_ms) {
                               : std::max<int64_t>(unix_ms, 0) * jetstream::millisecond_ns;
 }
 
+uint64_t share_of_session(const config::mqtt_options& options,
+                          const jetstream::stream_core& stream) {
+  if (options.max_session_bytes != 0)
+    return options.max_session_bytes < 0 ? UINT64_MAX
+                                         : static_cast<uint64_t>(options.max_session_bytes);
+  int64_t room = int64_t{4} << 30;
+  for (const int64_t limit : {stream.config().max_bytes, stream.usage().account().limit.load(),
+                              stream.usage().server().limit.load()})
+    if (limit > 0) room = std::min(room, limit);
+  return static_cast<uint64_t>(room / 4);
+}
+
 /// The stream as a core sees it.
 class tenant_port final : public store_port {
 public:
-  explicit tenant_port(const jetstream::tenant_parts& stream) : s(stream) {}
+  explicit tenant_port(const jetstream::tenant_parts& stream, link_test has_links = nullptr)
+      : s(stream), has_links_(has_links) {}
 
   void send(std::string_view subject, std::string_view headers, std::string_view body) override {
     s.commits.after_messages().add(jetstream::answer_kind::only_if_committed, subject, headers,
@@ -46,21 +60,25 @@ public:
     jetstream::incoming_message m{jetstream::message_origin::client, "m", {}, record};
     return !s.core.check(m, nullptr, now_).has_value();
   }
+  bool is_gone(channel_id id) override {
+    return has_links_ && !has_links_(options())
+           && s.bus.shard().core().match(subject_of(id)).empty();
+  }
   void report(std::string_view category, std::string text) override {
     report_trouble(s.bus.account_name(), category, std::move(text));
   }
 
   store_turn begin_turn(int64_t now, bool is_reading) {
     now_ = now;
-    const config::server_options& options =
-        *s.setup.tools->hubs.at(s.bus.reactor())->policy().options;
     return {now,
             s.commits.committed(),
-            options.max_payload,
-            options.mqtt.longest_absence_s(),
+            options().max_payload,
+            options().mqtt.longest_absence_s(),
             s.commits.takes_deliveries(),
             is_reading,
-            s.core.clock().is_trusted()};
+            s.core.clock().is_trusted(),
+            s.setup.tools->cluster ? s.setup.tools->cluster->level.get() : own_release().level,
+            share_of_session(options().mqtt, s.core)};
   }
   request_step end_turn(const store_step& step) const {
     s.commits.touch_readers(s.turns.home().now());
@@ -83,6 +101,11 @@ public:
   const jetstream::tenant_parts s;
 
 private:
+  const config::server_options& options() const {
+    return *s.setup.tools->hubs.at(s.bus.reactor())->policy().options;
+  }
+
+  link_test has_links_;
   int64_t now_ = 0;
 };
 
@@ -90,8 +113,9 @@ std::string_view body_of(const routing::message& m) { return m.payload.substr(m.
 
 class store_tenant final : public jetstream::stream_tenant {
 public:
-  store_tenant(const jetstream::tenant_parts& stream, std::shared_ptr<node_board> board)
-      : port_(stream), board_(std::move(board)), life_(random_seed() | 1),
+  store_tenant(const jetstream::tenant_parts& stream, std::shared_ptr<node_board> board,
+               link_test has_links)
+      : port_(stream, has_links), board_(std::move(board)), life_(random_seed() | 1),
         copy_queue_(copy_queue_of(life_)),
         core_(stream.core.store(), port_, stream.setup.facts.domain, life_),
         channels_(stream.bus, port_.from_servers([this](const routing::message& m) {
@@ -212,11 +236,12 @@ private:
 
 } // namespace
 
-jetstream::tenant_factory make_tenant_factory(std::shared_ptr<node_board> board) {
-  return [board = std::move(board)](
+jetstream::tenant_factory make_tenant_factory(std::shared_ptr<node_board> board,
+                                              link_test has_links) {
+  return [board = std::move(board), has_links](
              const jetstream::tenant_parts& stream) -> std::unique_ptr<jetstream::stream_tenant> {
     const stream_config& config = stream.core.config();
-    if (is_session_stream(config)) return std::make_unique<store_tenant>(stream, board);
+    if (is_session_stream(config)) return std::make_unique<store_tenant>(stream, board, has_links);
     if (config.name == retained_stream) return std::make_unique<retained_tenant>(stream);
     return nullptr;
   };

@@ -7,8 +7,15 @@
 #include "actors/jetstream/stream/stream_tenant.hpp"
 #include "actors/mqtt/node_board.hpp"
 
+namespace troupe::config {
+struct server_options;
+}
+
 namespace troupe::mqtt {
 
-jetstream::tenant_factory make_tenant_factory(std::shared_ptr<node_board> board);
+using link_test = bool (*)(const config::server_options&);
+
+jetstream::tenant_factory make_tenant_factory(std::shared_ptr<node_board> board,
+                                              link_test has_links);
 
 } // namespace troupe::mqtt

@@ -52,11 +52,17 @@ filter_change subscription_set::handle(filter_packet packet,
   return change;
 }
 
-/// On a lone node a clean session ends with the process, so its connection can keep it.
-bool subscription_set::stores_subscriptions() const {
+/// On a lone node a clean session ends with the process, so its connection can keep it. The
+/// members of a shared subscription need one dealer.
+bool subscription_set::stores_subscriptions(bool is_shared) const {
   if (context_.is_durable || !context_.member) return context_.is_durable;
   const account_channel& channel = context_.member->channel();
-  return channel.port().terms().is_linked && !channel.lacks_store();
+  return (is_shared || channel.port().terms().is_linked) && !channel.lacks_store();
+}
+
+void subscription_set::tell_if_live(const subscription& sub) const {
+  for (routing::subscription* const one : sub.routed)
+    if (one && sub.is_shared) context_.port.set_live_member(*one, !sub.is_stored);
 }
 
 reason subscription_set::subscribe(const filter_request& request, bool logs, filter_change& change,
@@ -72,6 +78,8 @@ reason subscription_set::subscribe(const filter_request& request, bool logs, fil
   }
   if (const reason refusal = check(*filter, logs); is_failure(refusal)) return refusal;
   subscription_options options = request.options;
+  options.no_local |= context_.is_bridge && filter->queue.empty();
+  options.retain_as_published |= context_.is_bridge;
   if (!filter->queue.empty() || context_.options().downgrade_qos2_subscribe)
     options.qos = std::min<uint8_t>(options.qos, 1);
   const auto old = by_sid_.find(sid_of(*filter));
@@ -80,11 +88,12 @@ reason subscription_set::subscribe(const filter_request& request, bool logs, fil
                               && (request.sends_retained == retain_handling::always
                                   || (request.sends_retained == retain_handling::if_new && is_new));
   if (sends_retained && !wants_retained) return reason::quota_exceeded;
-  const bool is_stored = options.qos > 0 && stores_subscriptions();
+  const bool is_stored = options.qos > 0 && stores_subscriptions(!filter->queue.empty());
   const reason code = add(*filter, options, is_stored);
   if (is_failure(code)) return code;
+  subscription& sub = by_sid_.find(sid_of(*filter))->second;
+  sub.has_read_retained |= sends_retained;
   if (!is_stored || !was_stored) {
-    subscription& sub = by_sid_.find(sid_of(*filter))->second;
     sub.is_pending = is_stored;
     sub.was_live = is_stored && !is_new;
   }
@@ -114,6 +123,7 @@ void subscription_set::unstore(const stored_filter& filter, bool stays) {
   if (!stays && !sub.was_live) return remove(entry);
   sub.is_stored = false;
   if (!stays) sub.options.qos = 0;
+  tell_if_live(sub);
 }
 
 reason subscription_set::check(const converted_filter& filter, bool logs) const {
@@ -143,6 +153,7 @@ reason subscription_set::add(const converted_filter& filter, const subscription_
   sub.options = options;
   sub.is_stored = is_stored;
   has_terms_ |= options.id != 0 || options.retain_as_published;
+  tell_if_live(sub);
   if (!is_new) return static_cast<reason>(options.qos);
   sub.is_shared = !filter.queue.empty();
   sub.is_literal = !has_wildcard(filter.subject);
@@ -170,6 +181,7 @@ bool subscription_set::route(table::value_type& entry, const converted_filter& f
       && !route_one(1, parent, (sub.is_shared ? sid : std::string(parent)) + " fwc"))
     return false;
   if (!sub.is_shared && !sub.is_literal) wildcards_.emplace(sid, &sub);
+  tell_if_live(sub);
   return true;
 }
 
@@ -177,9 +189,10 @@ reason subscription_set::unsubscribe(std::string_view filter, filter_change& cha
   const auto converted = convert_filter(filter, context_.level);
   if (!converted) return reason::topic_filter_invalid;
   const auto entry = by_sid_.find(sid_of(*converted));
-  if (entry == by_sid_.end()) return reason::no_subscription_existed;
-  if (entry->second.is_stored || context_.is_durable)
+  // The store may have one that its user may not have now.
+  if (context_.is_durable || (entry != by_sid_.end() && entry->second.is_stored))
     change.edits.push_back({change.codes.size(), {converted->subject, converted->queue}, true});
+  if (entry == by_sid_.end()) return reason::no_subscription_existed;
   remove(entry);
   return reason::success;
 }
@@ -236,6 +249,18 @@ delivery_terms subscription_set::terms_for(std::string_view subject, std::string
   if (queue.empty()) visit_matches(subject, add_one);
   else if (const subscription* shared = find(sid_of({{}, std::string(queue)}))) add_one(*shared);
   return terms;
+}
+
+bool subscription_set::has_match(std::string_view subject, std::string_view queue) const {
+  if (!queue.empty()) return find(sid_of({{}, std::string(queue)})) != nullptr;
+  return visit_matches(subject, [](const subscription&) { return true; });
+}
+
+std::vector<std::string> subscription_set::retained_subjects() const {
+  std::vector<std::string> subjects;
+  for (const auto& [sid, sub] : by_sid_)
+    if (sub.has_read_retained) subjects.push_back(sid);
+  return subjects;
 }
 
 bool subscription_set::offer(const routing::message& m) const {

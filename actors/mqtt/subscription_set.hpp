@@ -36,6 +36,7 @@ struct subscription final : routing::subscriber {
   subscription_options options;
   bool is_shared = false;
   bool is_literal = false;
+  bool has_read_retained = false;
   bool hides_dollar_topics = false; // its first level is a wildcard
   bool is_stored = false;           // its messages with QoS 1 and 2 come from the session store
   bool is_pending = false, was_live = false; // the store has yet to confirm that
@@ -74,6 +75,9 @@ public:
              delivery_terms& terms) const;
   /// The identifiers and Retain As Published for a message from the store.
   delivery_terms terms_for(std::string_view subject, std::string_view queue) const;
+  bool has_match(std::string_view subject, std::string_view queue) const;
+  /// The subjects of those that have asked for retained messages.
+  std::vector<std::string> retained_subjects() const;
   /// Delivers a message that no shard has matched.
   bool offer(const routing::message& m) const;
   /// Of those that are not shared.
@@ -86,7 +90,8 @@ private:
   reason subscribe(const filter_request& request, bool logs, filter_change& change,
                    std::vector<std::string>* wants_retained);
   reason unsubscribe(std::string_view filter, filter_change& change);
-  bool stores_subscriptions() const;
+  bool stores_subscriptions(bool is_shared) const;
+  void tell_if_live(const subscription& sub) const;
   /// Calls `visit` until it returns true, which is the result then.
   template <class F>
   bool visit_matches(std::string_view subject, F&& visit) const;

@@ -576,8 +576,7 @@ bool shard_actor::take_queues(const message& m, const match_result& r, const rem
         !q.members.empty() && deliver_to_member(q, m, pick_below(random_, q.members.size()));
       taken |= done;
       if (!done && q.total_weight > q.local_weight && how.hops < max_queue_hops)
-        deliver_queue({q.name, {}, q.remote, 0, q.total_weight - q.local_weight}, m,
-                      static_cast<uint8_t>(how.hops + 1));
+        redraw(q, m, static_cast<uint8_t>(how.hops + 1));
       break;
     }
   }

@@ -205,6 +205,7 @@ private:
   void forget_queue_targets();
   std::string label() const;
   bool take_queues(const message& m, const match_result& r, const remote_delivery& how);
+  [[gnu::cold]] void redraw(const queue_match& q, const message& m, uint8_t hops);
   void send_batch(reactor_index target);
 
   publish_sender& sender();

@@ -251,6 +251,21 @@ std::pair<size_t, size_t> shard_core::num_interest(std::string_view subject) con
   return {plain + static_cast<size_t>(std::popcount(remote)), queue};
 }
 
+queue_members shard_core::members_of(std::string_view subject, std::string_view queue) const {
+  queue_members all;
+  index_.walk(subject, index_.hash(subject), [&](const subject_index::node& n) {
+    if (n.branch == 0) return true;
+    for (uint32_t id = index_.branch_of(n).first_group; id != 0; id = index_.group_at(id).next) {
+      const subject_index::group& one = index_.group_at(id);
+      if (index_.queue_name(one) != queue) continue;
+      all.local.insert(all.local.end(), one.members.begin(), one.members.end());
+      all.remote.insert(all.remote.end(), one.remote.begin(), one.remote.end());
+    }
+    return true;
+  });
+  return all;
+}
+
 uint64_t shard_core::register_notification(std::string_view subject, std::string_view queue,
                                            std::function<void(bool)> notify) {
   const filter_shape shape = shape_of(subject);

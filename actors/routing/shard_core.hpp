@@ -116,6 +116,8 @@ public:
   /// {plain, queue}: local subscriptions and, for plain, remote reactors (at most one each); for
   /// queues, members everywhere.
   std::pair<size_t, size_t> num_interest(std::string_view subject) const;
+  /// Bypasses the cache, so the result of a `match` stays valid.
+  queue_members members_of(std::string_view subject, std::string_view queue) const;
   /// Visits every local subscription whose filter could match a subject that `pattern` matches
   /// too: visit(subscription&). The visitor must not change the shard.
   template <class F>

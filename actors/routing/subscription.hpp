@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/ids.hpp"
 
@@ -90,6 +91,12 @@ struct queue_match {
   std::span<const remote_weight> remote;  // other reactors, weight > 0, at most one entry each
   uint64_t local_weight = 0;              // members.size()
   uint64_t total_weight = 0;              // local and remote
+};
+
+/// A copy of one group's members under all filters that match a subject.
+struct queue_members {
+  std::vector<subscription*> local;
+  std::vector<remote_weight> remote; // an entry for each filter and reactor
 };
 
 /// Who wants a message.

@@ -1,9 +1,12 @@
 #include "actors/session/account_access.hpp"
 
+#include <new>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "actors/routing/live_marker.hpp"
+#include "actors/session/api_access.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
 #include "protocol/mqtt/topic.hpp"
@@ -56,7 +59,7 @@ void account_access::follow_account() {
   if (shard_->links() == links_) return;
   links_ = shard_->links();
   client_.protocol().follow_terms();
-  shadows_.reset();
+  if (derived_) derived_->shadows.clear();
   if (links_->imports.streams().empty()) return;
   std::string subject;
   client_.protocol().subscriptions().for_each([&](routing::subscription& sub) {
@@ -85,6 +88,7 @@ void account_access::take_rules(user_rules_ptr rules) {
     permissions_ = std::make_unique<permission_state>(rules_->permissions);
     is_guarded_ = permissions_->tracks_replies();
   }
+  if (derived_) derived_->live.follow_rules(*shard_, permission_rules());
   client_.protocol().follow_terms();
 }
 
@@ -130,6 +134,11 @@ bool account_access::may_subscribe(std::string_view subject, std::string_view qu
   return true;
 }
 
+bool account_access::may_reach_api(std::string_view subject, bool subscribes) {
+  return subscribes ? passes_api_subscribe_rule(permission_rules(), subject)
+                    : passes_api_publish_rule(*shard_, permission_rules(), subject);
+}
+
 /// The queue group as permissions name it.
 std::string_view account_access::group_of(const routing::subscription& sub) const {
   const std::string_view queue = shard_->core().queue_of(sub);
@@ -160,6 +169,7 @@ routing::subscription* account_access::subscribe(routing::subscriber& owner,
   routing::subscription* sub = shard_->subscribe(&owner, subject, queue, sid);
   try {
     if (sub && links_ && !links_->imports.streams().empty()) shadow(*sub, subject, queue);
+    if (sub && !queue.empty() && !speaks_mqtt(client_.kind())) set_live_member(*sub, true);
   } catch (...) {
     unsubscribe(*sub);
     throw;
@@ -169,19 +179,39 @@ routing::subscription* account_access::subscribe(routing::subscriber& owner,
 
 void account_access::shadow(routing::subscription& sub, std::string_view subject,
                             std::string_view queue) {
-  if (!shadows_) shadows_ = std::make_unique<shadow_subscriptions>();
-  shadows_->add({sub.owner, shard_, client_.home().index()}, sub, subject, queue);
+  derived().shadows.add({sub.owner, shard_, client_.home().index()}, sub, subject, queue);
+}
+
+account_access::derived_subscriptions& account_access::derived() {
+  if (!derived_) derived_ = std::make_unique<derived_subscriptions>(speaks_mqtt(client_.kind()));
+  return *derived_;
+}
+
+void account_access::remove_derived(const routing::subscription& sub) {
+  derived_->shadows.remove(sub);
+  try {
+    derived_->live.remove(*shard_, sub);
+  } catch (const std::bad_alloc&) {
+    // The marker is gone. Its member has to go too, and that tells the other shards of both.
+    client_.hub().counters().failures.add(1);
+  }
+}
+
+void account_access::set_live_member(routing::subscription& sub, bool is_live) {
+  if (!routing::is_shared_group(shard_->core().queue_of(sub))) return;
+  if (is_live) derived().live.add(*shard_, sub, permission_rules());
+  else if (derived_) derived_->live.remove(*shard_, sub);
 }
 
 void account_access::unsubscribe(routing::subscription& sub) {
-  if (shadows_) shadows_->remove(sub);
+  if (derived_) remove_derived(sub);
   shard_->unsubscribe(&sub);
 }
 
 void account_access::unsubscribe_all(std::span<routing::subscription* const> subs) {
-  if (shadows_)
+  if (derived_)
     for (const routing::subscription* sub : subs)
-      shadows_->remove(*sub);
+      remove_derived(*sub);
   shard_->unsubscribe_all(subs);
 }
 

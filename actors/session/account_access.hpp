@@ -6,11 +6,14 @@
 
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "actors/auth/auth_core.hpp"
 #include "actors/auth/permission_core.hpp"
 #include "actors/routing/account.hpp"
+#include "actors/session/live_members.hpp"
 #include "actors/session/shadow_subscriptions.hpp"
 
 namespace troupe {
@@ -61,6 +64,10 @@ public:
   /// True: no mapping applies, and `may_publish` will say no.
   bool will_refuse(std::string_view subject);
   bool may_subscribe(std::string_view subject, std::string_view queue);
+  /// The further check of MQTT clients (`api_access.hpp`), for a mapped subject or a filter.
+  bool may_reach_api(std::string_view subject, bool subscribes);
+  /// 0 without restrictions on subscriptions, else a hash of them that all servers agree on.
+  uint64_t read_rights() const { return permissions_ ? permissions_->rules().read_rights() : 0; }
   /// The client has got a request that names this subject for its answer; may be empty.
   void allow_response(std::string_view reply);
   /// By `deny` alone, and without an effect.
@@ -79,8 +86,24 @@ public:
                                    std::string_view queue, std::string_view sid);
   void unsubscribe(routing::subscription& sub);
   void unsubscribe_all(std::span<routing::subscription* const> subs);
+  /// Whether a member of a `$share/` group takes its messages without a store, as those of NATS
+  /// clients do from the start. Idempotent. Never within a match.
+  void set_live_member(routing::subscription& sub, bool is_live);
 
 private:
+  /// Subscriptions that the server adds to those of the client. Most sessions have none.
+  struct derived_subscriptions {
+    explicit derived_subscriptions(bool is_mqtt) : live(is_mqtt) {}
+
+    shadow_subscriptions shadows;
+    live_members live;
+  };
+
+  derived_subscriptions& derived();
+  void remove_derived(const routing::subscription& sub);
+  const permission_set* permission_rules() const {
+    return permissions_ ? &permissions_->rules() : nullptr;
+  }
   std::string_view group_of(const routing::subscription& sub) const;
   bool passes_guard(const routing::subscription& sub, const routing::message& m);
   void shadow(routing::subscription& sub, std::string_view subject, std::string_view queue);
@@ -91,8 +114,8 @@ private:
   bool is_counted_ = false;
   hub_client& client_;
   routing::account_ptr account_;
-  routing::account_links_ptr links_;              // of shard_, as followed
-  std::unique_ptr<shadow_subscriptions> shadows_; // where the account imports streams
+  routing::account_links_ptr links_; // of shard_, as followed
+  std::unique_ptr<derived_subscriptions> derived_;
   user_rules_ptr rules_;
   std::unique_ptr<permission_state> permissions_; // of a user who may not do everything
 };

@@ -101,6 +101,7 @@ private:
     return client_.access.subscribe(*this, subject, queue, sid);
   }
   void unsubscribe(routing::subscription& sub) override { client_.access.unsubscribe(sub); }
+  void note_limit(routing::subscription& sub) override { client_.access.set_live_member(sub, false); }
   void unsubscribe_all(std::span<routing::subscription* const> subs) override {
     client_.access.unsubscribe_all(subs);
   }

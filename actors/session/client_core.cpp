@@ -381,7 +381,7 @@ void client_core::on_unsub(const op& o) {
   if (!sub) return;
   if (o.max > 0 && static_cast<uint64_t>(o.max) > sub->delivered) {
     sub->max = static_cast<uint64_t>(o.max);
-    return;
+    return port_.note_limit(*sub);
   }
   if (traced_) trace_gone(*sub);
   subs_.erase(sub);

@@ -59,6 +59,8 @@ public:
   virtual routing::subscription* subscribe(std::string_view subject, std::string_view queue,
                                            std::string_view sid) = 0;
   virtual void unsubscribe(routing::subscription& sub) = 0;
+  /// It ends after a number of messages.
+  virtual void note_limit(routing::subscription&) {}
   virtual void unsubscribe_all(std::span<routing::subscription* const> subs) = 0;
   /// Whether `sub`'s filter matches `literal`.
   virtual bool matches(const routing::subscription& sub, std::string_view literal) = 0;

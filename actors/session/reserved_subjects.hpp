@@ -5,6 +5,7 @@
 #include <array>
 #include <string_view>
 
+#include "actors/routing/live_marker.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/peer/handover_group.hpp"
 #include "protocol/subject/private_subject.hpp"
@@ -27,7 +28,8 @@ inline bool is_reserved_reply(std::string_view reply) {
 }
 
 inline bool is_reserved_filter(std::string_view filter, std::string_view queue) {
-  return queue == "_sys_" || is_handover_group(queue) || is_private_subject(filter);
+  return queue == "_sys_" || is_handover_group(queue) || routing::is_marker_group(queue)
+         || is_private_subject(filter);
 }
 
 } // namespace troupe

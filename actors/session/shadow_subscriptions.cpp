@@ -72,6 +72,8 @@ void shadow_subscriptions::remove(const routing::subscription& primary) {
   shadows_.erase(&primary);
 }
 
+void shadow_subscriptions::clear() { shadows_.clear(); }
+
 void shadow_subscriptions::add(const shadowed_session& session, routing::subscription& primary,
                                std::string_view filter, std::string_view queue) {
   const routing::account_links_ptr links = session.shard->links();

@@ -1,7 +1,7 @@
 // What a session's subscriptions reach in other accounts, by stream imports of its own: for each
 // such import, a subscription in the exporting account that hands what it gets to the session.
 //
-// Thread: the session's reactor. Only sessions whose account imports streams have one.
+// Thread: the session's reactor.
 #pragma once
 
 #include <functional>
@@ -34,6 +34,7 @@ public:
            std::string_view queue);
   /// To be called before the session gives `primary` back.
   void remove(const routing::subscription& primary);
+  void clear();
 
 private:
   class shadow;

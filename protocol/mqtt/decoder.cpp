@@ -23,10 +23,11 @@ struct connect_flags {
         will_retain(bits & 0x20), has_password(bits & 0x40), has_user(bits & 0x80),
         will_qos(bits >> 3 & 3) {}
 
-  flaw check(version level) const {
-    if (is_reserved_set) return malformed("the reserved flag of CONNECT is set");
+  /// MQTT 3.1 gives unused flags no value.
+  flaw check(version level, bool is_v3_1) const {
+    if (is_reserved_set && !is_v3_1) return malformed("the reserved flag of CONNECT is set");
     if (will_qos > 2) return malformed("the will has QoS 3");
-    if (!has_will && (will_qos != 0 || will_retain))
+    if (!has_will && !is_v3_1 && (will_qos != 0 || will_retain))
       return malformed("CONNECT has flags of a will, but no will");
     if (level == version::v3_1_1 && has_password && !has_user)
       return malformed("CONNECT has a password, but no user name");
@@ -38,14 +39,18 @@ struct connect_flags {
 };
 
 flaw read_level(wire_reader& in, connect_packet& out) {
+  constexpr unsigned bridge_bit = 0x80;
   const std::string_view name = in.data();
-  const auto level = static_cast<version>(in.byte());
+  const unsigned level = in.byte();
   if (!in.is_ok()) return cut_off;
-  if (name == "MQIsdp") return violation("MQTT 3.1 is not supported: set the client to 3.1.1 or 5");
-  if (name != "MQTT") return violation("the protocol name is not MQTT");
-  if (level != version::v3_1_1 && level != version::v5)
-    return {reason::unsupported_protocol_version, "the protocol level is neither 3.1.1 nor 5"};
-  out.level = level;
+  const bool is_v3_1 = name == "MQIsdp";
+  if (!is_v3_1 && name != "MQTT") return violation("the protocol name is not MQTT");
+  const bool is_v5 = !is_v3_1 && level == 5;
+  if (!is_v5 && (level & ~bridge_bit) != (is_v3_1 ? 3U : 4U))
+    return {reason::unsupported_protocol_version, "the protocol is not MQTT 3.1, 3.1.1 or 5"};
+  out.level = is_v5 ? version::v5 : version::v3_1_1;
+  out.is_v3_1 = is_v3_1;
+  out.is_bridge = (level & bridge_bit) != 0;
   return {};
 }
 
@@ -70,7 +75,7 @@ flaw decode_connect(const frame& in, connect_packet& out) {
   if (const flaw bad = read_level(body, out)) return bad;
   const version level = out.level.value_or(version::v3_1_1);
   const connect_flags flags(body.byte());
-  if (const flaw bad = flags.check(level)) return bad;
+  if (const flaw bad = flags.check(level, out.is_v3_1)) return bad;
   out.clean_start = flags.clean_start;
   out.keep_alive_s = body.two_bytes();
   if (const flaw bad = read_properties_of(level, body, property_place::connect, out.props))
@@ -81,8 +86,10 @@ flaw decode_connect(const frame& in, connect_packet& out) {
     if (const flaw bad = read_will(body, level, will)) return bad;
     out.will = will;
   }
-  if (flags.has_user) out.user = body.data();
-  if (flags.has_password) out.password = body.data();
+  // In MQTT 3.1 the packet's length overrules these two flags.
+  const auto has_ended = [&] { return out.is_v3_1 && body.rest().empty(); };
+  if (flags.has_user && !has_ended()) out.user = body.data();
+  if (flags.has_password && !has_ended()) out.password = body.data();
   if (const flaw bad = check_end(body)) return bad;
   if (out.props.find(property_id::authentication_data)
       && !out.props.find(property_id::authentication_method))
@@ -91,8 +98,8 @@ flaw decode_connect(const frame& in, connect_packet& out) {
     return {reason::client_identifier_not_valid, "the client id is no UTF-8, or contains NUL"};
   if (!is_text(out.user))
     return {reason::bad_user_name_or_password, "the user name is no UTF-8, or contains NUL"};
-  if (level == version::v3_1_1 && flags.has_user && out.user.empty())
-    return {reason::bad_user_name_or_password, "the user name is empty"};
+  if (out.is_v3_1 && out.client_id.empty())
+    return {reason::client_identifier_not_valid, "MQTT 3.1 needs a client id"};
   return {};
 }
 

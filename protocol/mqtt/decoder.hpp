@@ -21,6 +21,8 @@ struct publish_packet {
 struct connect_packet {
   /// Set as soon as it is known, also if a flaw follows.
   std::optional<version> level;
+  bool is_v3_1 = false;   // `level` is then 3.1.1, whose packets have the same fields
+  bool is_bridge = false; // the top bit of the level, which Mosquitto's bridges set below MQTT 5
   bool clean_start = false;
   uint16_t keep_alive_s = 0;
   properties props;

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <vector>
 
 #include "protocol/base64.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/mqtt/topic.hpp"
+#include "protocol/subject/account_functions.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe::mqtt {
@@ -23,6 +25,8 @@ constexpr std::string_view correlation_header = "Nmqtt-Correlation";
 constexpr std::string_view content_type_header = "Content-Type";
 constexpr std::string_view encoded_type_header = "Nmqtt-Content-Type";
 constexpr std::string_view message_id_header = "Nats-Msg-Id";
+constexpr std::string_view will_id_prefix = "$MQTT.will.";
+constexpr std::string_view live_header = "Nmqtt-Live";
 constexpr std::string_view block_start = "NATS/1.0\r\nNmqtt-Pub:";
 
 bool is_control(char c) { return static_cast<uint8_t>(c) < ' ' || c == '\x7F'; }
@@ -105,6 +109,7 @@ private:
 void property_writer::add_line(const header_field& line) {
   using enum property_id;
   const auto [key, value] = line;
+  if (key == message_id_header && value.starts_with(will_id_prefix)) return;
   if (key == content_type_header) {
     add({.id = content_type, .data = value});
   } else if (!key.starts_with(own_prefix)) {
@@ -143,6 +148,50 @@ std::string without_message_id(std::string_view block) {
     else append_encoded_pair(out, line->key, line->value);
   }
   return out.append(crlf);
+}
+
+void add_will_id(std::string& block, uint64_t id) {
+  block.resize(block.size() - crlf.size());
+  append_own_line(block, message_id_header, std::string(will_id_prefix) + std::to_string(id));
+  block += crlf;
+}
+
+std::string with_live_groups(std::string_view block, std::span<const std::string> queues) {
+  std::string marks;
+  for (const std::string& queue : queues)
+    marks.append(marks.empty() ? "" : ",").append(live_mark_of(queue));
+  return add_header(block, live_header, marks);
+}
+
+std::string_view live_groups_of(std::string_view block) {
+  return is_plain_block(block) ? std::string_view() : find_header(block, live_header).value_or("");
+}
+
+std::string live_mark_of(std::string_view queue) { return account_hash(queue); }
+
+std::string without_live_groups(std::string_view block) {
+  return remove_header(block, live_header);
+}
+
+std::string split_live_groups(std::string& block, std::span<const std::string> queues) {
+  std::string left = std::string(live_groups_of(block)) + ',';
+  std::vector<std::string> staying;
+  for (const std::string& queue : queues) {
+    const std::string mark = live_mark_of(queue) + ',';
+    const size_t at = left.find(mark);
+    if (at == std::string::npos) continue;
+    left.erase(at, mark.size());
+    staying.push_back(queue);
+  }
+  if (left.size() <= 1) return {};
+  left.pop_back();
+  const std::string plain = without_live_groups(block);
+  block = staying.empty() ? plain : with_live_groups(plain, staying);
+  return add_header(plain, live_header, only_for_groups + left);
+}
+
+bool is_republished(std::string_view block) {
+  return !is_plain_block(block) && find_header(block, "Nats-Stream").has_value();
 }
 
 std::string with_correlation(std::string_view block, std::string_view correlation) {
@@ -187,7 +236,7 @@ void add_expiry(std::string& block, int64_t unix_ms) {
   block += crlf;
 }
 
-publish_flags flags_of(std::string_view block) {
+publish_flags read_flags(std::string_view block) {
   if (block.empty()) return {};
   const bool is_own = block.size() > block_start.size() && block.starts_with(block_start)
                       && is_digit(block[block_start.size()]);

@@ -6,7 +6,9 @@
 #pragma once
 
 #include <cstdint>
+#include <cstring>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -20,7 +22,9 @@ std::string_view plain_block(uint8_t qos);
 /// Empty, or one of those.
 inline bool is_plain_block(std::string_view block) {
   constexpr std::string_view front = "NATS/1.0\r\nNmqtt-Pub:";
-  return block.empty() || (block.size() == front.size() + 5 && block.starts_with(front));
+  return block.empty()
+         || (block.size() == front.size() + 5
+             && std::memcmp(block.data(), front.data(), front.size()) == 0);
 }
 
 struct converted_message {
@@ -40,6 +44,24 @@ void append_own_line(std::string& block, std::string_view key, std::string_view 
 /// get the property.
 std::string without_message_id(std::string_view block);
 
+/// The message id of a retained will. MQTT clients do not get it.
+void add_will_id(std::string& block, uint64_t id);
+inline constexpr size_t will_id_line_bytes = 45;
+
+/// A message names the shared subscriptions in which the queue group picks its reader, and not the
+/// store. `live_groups_of` contains the `live_mark_of` of each.
+std::string with_live_groups(std::string_view block, std::span<const std::string> queues);
+std::string_view live_groups_of(std::string_view block);
+std::string live_mark_of(std::string_view queue);
+std::string without_live_groups(std::string_view block);
+/// Before the marks of a message that the store is to keep for those groups alone.
+inline constexpr char only_for_groups = '!';
+/// Leaves only the marks of these queues in `block`. Returns the block of a copy that is only for
+/// the groups of the others; empty without any.
+std::string split_live_groups(std::string& block, std::span<const std::string> queues);
+/// A stream has published it again, so no store has seen it.
+bool is_republished(std::string_view block);
+
 /// In base64.
 std::optional<std::string_view> correlation_of(std::string_view block);
 std::string with_correlation(std::string_view block, std::string_view correlation);
@@ -52,7 +74,12 @@ struct publish_flags {
 };
 
 /// A message of a NATS client has QoS 0, unless it has `Nmqtt-Pub`.
-publish_flags flags_of(std::string_view block);
+publish_flags read_flags(std::string_view block);
+inline publish_flags flags_of(std::string_view block) {
+  if (block.empty() || !is_plain_block(block)) return read_flags(block);
+  const auto qos = static_cast<uint8_t>(block[block.size() - 5] - '0');
+  return {qos <= 2 ? qos : uint8_t{0}, false};
+}
 std::optional<int64_t> expiry_of(std::string_view block);
 
 /// Appends the properties of a delivery, but for the expiry. Header lines that are no safe text

@@ -14,10 +14,11 @@ std::string_view name_of(packet_type type) {
   return names[static_cast<size_t>(type)];
 }
 
-flaw read_frame(std::string_view in, size_t max_bytes, frame& out) {
+flaw read_frame(std::string_view in, size_t max_bytes, frame& out, bool is_v3_1) {
   const auto first = static_cast<uint8_t>(in[0]);
   out = {static_cast<packet_type>(first >> 4), static_cast<uint8_t>(first & 0x0F)};
-  if (out.type != packet_type::publish && out.flags != fixed_flags(out.type))
+  if (out.type != packet_type::publish && out.flags != fixed_flags(out.type)
+      && !(is_v3_1 && fixed_flags(out.type) != 0))
     return malformed("the fixed header has wrong flags");
   size_t length = 0, at = 1;
   for (unsigned shift = 0;; shift += 7, ++at) {

@@ -88,6 +88,8 @@ struct frame {
 };
 
 /// Reads the fixed header of `in`, which is not empty. A flaw shows before the body has come.
-flaw read_frame(std::string_view in, size_t max_bytes, frame& out);
+/// `out.bytes` is set also for a packet that is too large. In MQTT 3.1 SUBSCRIBE, UNSUBSCRIBE and
+/// PUBREL may have any flags: a client sets DUP when it repeats one.
+flaw read_frame(std::string_view in, size_t max_bytes, frame& out, bool is_v3_1 = false);
 
 } // namespace troupe::mqtt

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view share_prefix = "$share/";
 constexpr std::string_view escaped_anywhere = " \t\r\n\f\x7F";
+constexpr std::string_view refused_in_filters = "\t\r\n\f\x7F"; // as by nats-server
 
 /// ASCII that is the same in a topic and in a subject, wherever it stands.
 constexpr auto plain_bytes = [] {
@@ -120,6 +121,7 @@ std::optional<converted_filter> convert_filter(std::string_view filter, version 
     if (end == 0 || end == std::string_view::npos || filter[end] != '/') return std::nullopt;
     filter.remove_prefix(end + 1);
   }
+  if (filter.find_first_of(refused_in_filters) != std::string_view::npos) return std::nullopt;
   const auto allowed = level == version::v5 ? wildcards::of_mqtt : wildcards::of_nats_too;
   if (!convert_levels(filter, allowed, out.subject)) return std::nullopt;
   return out;

@@ -155,6 +155,13 @@ std::string flaw_of_request(const http_request& r) {
   return {};
 }
 
+/// Empty: the request offers no subprotocol of MQTT.
+std::string_view offered_mqtt_subprotocol(const http_request& r) {
+  for (const std::string_view name : {"mqtt", "mqttv3.1"})
+    if (r.has_token("Sec-WebSocket-Protocol", name)) return name;
+  return {};
+}
+
 std::string answer_upgrade(const http_request& r, const upgrade_rules& rules,
                            const upgrade_facts& facts) {
   std::string text = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n"
@@ -164,7 +171,12 @@ std::string answer_upgrade(const http_request& r, const upgrade_rules& rules,
     text += "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; "
             "client_no_context_takeover\r\n";
   if (facts.no_masking) text += "Nats-No-Masking: true\r\n";
-  if (facts.mqtt) text += "Sec-WebSocket-Protocol: mqtt\r\n";
+  if (facts.mqtt) {
+    const std::string_view offered = offered_mqtt_subprotocol(r);
+    text += "Sec-WebSocket-Protocol: ";
+    text += offered.empty() ? std::string_view("mqtt") : offered;
+    text += "\r\n";
+  }
   text += rules.headers;
   text += "\r\n";
   return text;
@@ -203,7 +215,7 @@ upgrade_outcome judge_upgrade(std::string_view in, size_t& scanned, const upgrad
   }
   const http_request& r = head.request;
   const bool leaf = r.path.ends_with("/leafnode");
-  const bool mqtt = r.path.ends_with("/mqtt");
+  const bool mqtt = r.path.ends_with("/mqtt") || (!leaf && !offered_mqtt_subprotocol(r).empty());
   if (mqtt && !rules.mqtt)
     return refuse(head, not_found, "mqtt websocket endpoint not enabled", now);
   if (r.method != "GET") return refuse(head, bad_method, "request method must be GET", now);

@@ -33,7 +33,7 @@ struct upgrade_rules {
 struct upgrade_facts {
   bool compression = false;      // permessage-deflate was agreed
   bool leaf_node = false;        // it asked for /leafnode
-  bool mqtt = false;             // it asked for /mqtt
+  bool mqtt = false;             // it asked for /mqtt, or for a subprotocol of MQTT
   bool no_masking = false;       // leaf nodes may send without masks
   bool browser = false;          // takes small frames better than large ones
   bool whole_messages = false;   // Safari: a compressed message must be one frame

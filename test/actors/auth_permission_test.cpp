@@ -310,3 +310,13 @@ TEST_CASE("permissions: agree with a search of plain lists", "[auth][permissions
   CHECK(allowed > 5000); // both answers were common
   CHECK(allowed < 30000);
 }
+
+TEST_CASE("permissions: the hash of the read rights is fixed", "[auth][permissions]") {
+  constexpr uint64_t recorded = 0x7c4ec548aa55809b;
+  CHECK(subscribe_rules({"a.>", "b q"}, {"a.x"})->read_rights() == recorded);
+  CHECK(subscribe_rules({"b  q", "a.>", "a.>"}, {"a.x"})->read_rights() == recorded);
+  CHECK(subscribe_rules({"a.>", "b"}, {"a.x"})->read_rights() != recorded);
+  CHECK(subscribe_rules({"a.>", "b q", "a.x"}, {})->read_rights() != recorded);
+  CHECK(subscribe_rules({}, {})->read_rights() == 0);
+  CHECK(publish_rules({"a"}, {"b"})->read_rights() == 0);
+}

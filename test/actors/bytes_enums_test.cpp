@@ -78,7 +78,7 @@ TEST_CASE("bytes: the enumerators of MQTT are as recorded", "[bytes]") {
   CHECK_ENUMERATORS(r, mqtt::feed_level, all, own_only, nothing);
   CHECK_ENUMERATORS(r, mqtt::attach_kind, resumes, starts_new, comes_late);
   CHECK_ENUMERATORS(r, mqtt::record_kind, message, own_message, will, session, progress, group,
-                    channel);
+                    channel, filter, withheld);
   CHECK_ENUMERATORS(r, mqtt::reason, success, disconnect_with_will, no_matching_subscribers,
                     no_subscription_existed, unspecified_error, malformed_packet, protocol_error,
                     unsupported_protocol_version, client_identifier_not_valid,

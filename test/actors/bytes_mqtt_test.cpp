@@ -81,13 +81,20 @@ TEST_CASE("bytes: the operations of the MQTT channel are as recorded", "[bytes]"
   for (const std::string on : {"no_local", "retain_as_published", "removes"})
     op("filter_op." + on,
        filter_op{.member = member_id{3}, .filter = sample_filter(on), .removes = on == "removes"});
+  const auto of_level_2 = [&r](const std::string& name, const operation& x) {
+    r.check(name + ".2", x,
+            troupe::test::recorded::codec_of_level_2<operation, encode_fields<operation>>{});
+  };
+  of_level_2("ack_op", ack_op{member_id{3}, 4, false, denial{5, true}});
+  of_level_2("attach_op",
+             attach_op{.member = member_id{3}, .feed = {.rights = 4}, .is_bound = true});
   op("keep_op", keep_op{.member = member_id{3}, .qos = 2, .retain = true, .message = parts});
   op("feed_op", feed_op{.member = member_id{3}, .feed = feed, .repeats = true});
 }
 
 TEST_CASE("bytes: the answers of the MQTT channel are as recorded", "[bytes]") {
   recording r("mqtt_answers.txt");
-  static_assert(std::variant_size_v<store_answer> == 5, "record the new answer");
+  static_assert(std::variant_size_v<store_answer> == 6, "record the new answer");
   const auto answer = [&r](const std::string& name, const store_answer& x) { r.check(name, x); };
   for (const std::string on : {"retain", "is_repeat", "is_released", "has_more_first"})
     answer("delivery_answer." + on, delivery_answer{.member = member_id{3},
@@ -109,6 +116,7 @@ TEST_CASE("bytes: the answers of the MQTT channel are as recorded", "[bytes]") {
                                                 .filters = {sample_filter()},
                                                 .unreleased = {packet_id{4}, packet_id{5}}});
   answer("eviction", eviction{.member = member_id{3}});
+  answer("dealing_terms", dealing_terms{.obeys_marks = true});
 }
 
 TEST_CASE("bytes: the pages and inquiries of MQTT are as recorded", "[bytes]") {
@@ -162,5 +170,9 @@ TEST_CASE("bytes: the records of the MQTT store are as recorded", "[bytes]") {
                                        .queue = "queue",
                                        .cursor = stream_seq{3},
                                        .returned = {stream_seq{4}, stream_seq{5}}});
+  r.check("filter_record", filter_record{2, {sample_filter(), stream_seq{3}}, stream_seq{4}});
+  r.check("withheld_record", withheld_record{3, stream_seq{4}, 2, {5, 6}});
+  r.check("session_rights", session_rights{2, stream_seq{3}, true});
+  r.check("will_progress", will_progress{2, true});
   r.check("channel_record", channel_record{.id = channel_id{2}, .done = sample_outcomes()});
 }

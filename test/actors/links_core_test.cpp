@@ -386,3 +386,26 @@ TEST_CASE_METHOD(routing_bench, "links: only a stream that takes stamps from her
   standby.advance(now + standby_core::lasts_for);
   CHECK(interest.match("s").empty());
 }
+
+TEST_CASE_METHOD(routing_bench, "links: a declined shared message follows the live markers") {
+  const auto as_troupe = [](link_role& r) { r.is_troupe = true; };
+  recording_link& peer = connect(link_kind::route, "p", as_troupe);
+  recording_link& edge = connect(link_kind::leaf, "l", as_troupe);
+  const std::string_view group = "$share/g/a", marker = "$MQTT.live.$share/g/a";
+  const auto picked = [&](uint8_t hops) {
+    const auto to =
+        delivery.plan("a", {.receivers = other_servers, .queues = {&group, 1}, .hops = hops});
+    REQUIRE(to.size() == 1);
+    CHECK(to[0].queues.at(0) == group);
+    return to[0].server;
+  };
+  tell(peer, "a", 1, group);
+  tell(edge, "a", 1, group);
+  interest.set(clients, "a", group, 1, now);
+  interest.set(clients, "$MQTT.live.a", marker, 1, now);
+  CHECK(picked(1) == peer.self); // not back to the live member that has declined
+  tell(edge, "$MQTT.live.a", 1, marker);
+  CHECK(picked(0) == peer.self);
+  CHECK(picked(1) == edge.self);
+  CHECK(picked(5) == peer.self);
+}

@@ -48,7 +48,10 @@ struct retained_in_stream final : store_port {
   explicit retained_in_stream(int64_t history = 1)
       : stream([history](stream_config& config) { config.max_msgs_per_subject = history; }) {}
 
-  void send(std::string_view, std::string_view, std::string_view body) override { sent = body; }
+  void send(std::string_view to, std::string_view, std::string_view body) override {
+    answered.emplace_back(to);
+    sent = body;
+  }
   void retain(const message_parts&, stream_seq) override {}
   bool has_room(std::string_view) override { return true; }
   void report(std::string_view, std::string text) override { FAIL(text); }
@@ -62,6 +65,10 @@ struct retained_in_stream final : store_port {
     stream.pass(time);
     for (store_step step{true}; step.has_more || step.missing;)
       step = core.work({stream.now});
+  }
+  void ask(channel_id from, const std::string& filter, uint64_t number = 1) {
+    page_request asked{.number = number, .part_bytes = 1 << 20, .filter = filter};
+    core.on_request(encode_fields(asked), subject_of(from));
   }
   texts subjects(const std::string& filter) {
     texts all;
@@ -77,6 +84,30 @@ struct retained_in_stream final : store_port {
   jetstream::test::stream_fixture stream;
   retained_core core{*stream.core, *this};
   std::string sent;
+  texts answered;
+};
+
+enum class retained_limit { server, account, disk, bytes, messages };
+
+/// Has the values "large" and "tiny", and is beyond a limit.
+struct full_retained_stream : jetstream::test::stream_fixture {
+  explicit full_retained_stream(retained_limit limit, std::string_view name = retained_stream,
+                                int64_t history = 1)
+      : stream_fixture([&](stream_config& c) {
+          c.name = name;
+          c.max_msgs_per_subject = history;
+          c.discard = discard_policy::new_messages;
+        }) {
+    publish("large", {}, std::string(200, 'x'));
+    publish("tiny", {}, "x");
+    if (limit == retained_limit::server) server->memory.limit = 1;
+    if (limit == retained_limit::account) account->memory.limit = 1;
+    if (limit == retained_limit::bytes) config.max_bytes = 1;
+    if (limit == retained_limit::messages) config.max_msgs = 2;
+    core->follow(config);
+    core->set_disk_full(limit == retained_limit::disk);
+  }
+  storage::store_state totals() const { return core->store().totals(); }
 };
 
 } // namespace
@@ -102,6 +133,89 @@ TEST_CASE("mqtt retained: memory and stream give each match once, in order, over
     CHECK((subjects_in(memory, filter) == found));
     CHECK((stored.subjects(filter) == found));
   }
+}
+
+TEST_CASE("mqtt retained: one page answers a wildcard with few matches among many", "[mqtt]") {
+  retained_memory memory;
+  retained_in_stream stored;
+  for (size_t n = 0; n < page_writer::most_looks; ++n)
+    for (const std::string site : {"a.", "a-b."}) {
+      memory.put({site + std::to_string(n), {}, "x"});
+      stored.put(site + std::to_string(n), "x");
+    }
+  CHECK(stored.subjects("*.5") == texts{"a-b.5", "a.5"});
+  CHECK(stored.answered.size() == 1);
+  CHECK(subjects_in(memory, "*.5") == texts{"a-b.5", "a.5"});
+  page_writer page;
+  CHECK(memory.fill(page, {.filter = "*.5"}, 0).empty());
+}
+
+TEST_CASE("mqtt retained: a request that is repeated while it waits is served once", "[mqtt]") {
+  retained_in_stream r;
+  for (int repeat = 0; repeat < 5; ++repeat) {
+    r.ask(channel_id{1}, "a");
+    r.ask(channel_id{1}, "a", 2);
+    r.ask(channel_id{2}, "a");
+  }
+  r.pass();
+  CHECK(r.answered.size() == 3);
+  r.ask(channel_id{1}, "a"); // its answer was lost
+  r.pass();
+  CHECK(r.answered.size() == 4);
+}
+
+TEST_CASE("mqtt retained: cheap and costly filters both advance in a turn", "[mqtt]") {
+  retained_in_stream r;
+  for (size_t n = 0; n < page_writer::most_looks; ++n)
+    r.put(std::to_string(n) + ".state", "x");
+  for (uint64_t n = 0; n < 4; ++n)
+    r.ask(channel_id{1}, "*.none", n);
+  for (uint64_t n = 0; n < 2000; ++n)
+    r.ask(channel_id{2}, "none", n);
+  r.core.work({r.stream.now});
+  REQUIRE(r.answered.size() > 1);
+  CHECK(r.answered.size() < 2000);
+  CHECK(r.answered.front() == subject_of(channel_id{2}));
+  CHECK(r.answered.back() == subject_of(channel_id{1}));
+  r.pass();
+  CHECK(r.answered.size() == 2004);
+}
+
+TEST_CASE("mqtt retained: a full stream takes deletions, and does not grow by them", "[mqtt]") {
+  full_retained_stream s(GENERATE(retained_limit::server, retained_limit::account,
+                                  retained_limit::disk, retained_limit::bytes));
+  const std::string padding = "Padding: " + std::string(1000, 'x');
+  for (const char* topic : {"tiny", "large"}) {
+    const uint64_t before = s.totals().bytes;
+    CHECK(s.refused(topic, padding) == 0);
+    CHECK(s.totals().bytes < before);
+  }
+  for (const char* topic : {"tiny", "large", "none"})
+    CHECK(jetstream::test::has(s.publish(topic, padding), "duplicate"));
+  CHECK(s.code_of(s.publish("new", {}, "x")) != 0);
+  CHECK(value(s.totals().last) == 4);
+}
+
+TEST_CASE("mqtt retained: a stream at max_msgs takes deletions", "[mqtt]") {
+  full_retained_stream s(retained_limit::messages);
+  CHECK(s.refused("none") == 0);
+  CHECK(s.refused("large") == 0);
+  CHECK(value(s.totals().last) == 3);
+}
+
+TEST_CASE("mqtt retained: a will that deletes in a full stream does so once", "[mqtt]") {
+  full_retained_stream s(retained_limit::disk);
+  CHECK(s.refused("large", "Nats-Msg-Id: will") == 0);
+  s.core->set_disk_full(false);
+  s.publish("large", {}, "newer");
+  CHECK(jetstream::test::has(s.publish("large", "Nats-Msg-Id: will"), "duplicate"));
+}
+
+TEST_CASE("mqtt retained: other empty messages are still refused by a full stream", "[mqtt]") {
+  constexpr retained_limit limit = retained_limit::server;
+  CHECK(full_retained_stream(limit, "OTHER").refused("large") != 0);
+  CHECK(full_retained_stream(limit, retained_stream, 2).refused("large") != 0);
+  CHECK(full_retained_stream(limit).refused("large", "Nats-Expected-Stream: OTHER") != 0);
 }
 
 TEST_CASE("mqtt retained: memory frees what is replaced, deleted or expired", "[mqtt]") {

@@ -169,8 +169,9 @@ TEST_CASE_METHOD(store_with_session, "mqtt store: a will waits for its delay", "
   }
 }
 
-TEST_CASE_METHOD(store_with_session,
-                 "mqtt store: a retained will is repeated until it is confirmed", "[mqtt]") {
+TEST_CASE_METHOD(
+    store_with_session,
+    "mqtt store: a will is retained before it is routed, and before its client is back", "[mqtt]") {
   converted_message will;
   REQUIRE_FALSE(to_headers({.topic = "w", .retain = true}, will));
   attach_op request = mqtt_store::request(2, "b");
@@ -182,10 +183,15 @@ TEST_CASE_METHOD(store_with_session,
   const bool stops_in_order = GENERATE(false, true);
   if (stops_in_order) s.core->flush(s.stream->totals().last);
   fail_over();
-  CHECK(published_on("w") == (stops_in_order ? 1 : 2));
+  s.submit(mqtt_store::request(3, "b"));
+  CHECK(published_on("w") == 0);
   CHECK(published_on("$MQTT.rmsgs.w") == 3);
-  SECTION("by its stream") { s.core->on_will_retained(s.retained_will); }
-  SECTION("or until its client is back") { s.submit(mqtt_store::request(3, "b")); }
+  CHECK(s.attached.member == second);
+  s.core->on_will_retained(s.retained_will);
+  s.work();
+  CHECK(s.attached.member == member_id{3});
+  fail_over();
+  CHECK(published_on("w") == 1);
   s.pass(5s);
   CHECK(published_on("$MQTT.rmsgs.w") == 3);
   CHECK(s.records(record_kind::will) == 0);
@@ -283,7 +289,7 @@ TEST_CASE_METHOD(store_with_session,
 
 TEST_CASE_METHOD(store_with_session, "mqtt store: a record of a newer release stops it, and stays",
                  "[mqtt]") {
-  s.stream->append("s", {}, encode_fields(record_version + 1), 1);
+  s.stream->append("s", {}, encode_fields(later_record_version + 1), 1);
   const uint64_t before = s.stream->totals().messages;
   CHECK_THROWS_WITH(s.restart(), "a newer release has written its MQTT sessions: run that one");
   s.core->flush();

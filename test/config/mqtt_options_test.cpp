@@ -50,6 +50,17 @@ TEST_CASE("mqtt options: those of the store are built, and consumers in memory c
   CHECK(with_mqtt("consumer_memory_storage: true").options.mqtt == with_mqtt("").options.mqtt);
 }
 
+TEST_CASE("mqtt options: sessions are bound on request, and their share is a size", "[config]") {
+  CHECK_FALSE(with_mqtt("").options.mqtt.bind_sessions);
+  CHECK(with_mqtt("bind_sessions: true").options.mqtt.bind_sessions);
+  CHECK(with_mqtt("").options.mqtt.max_session_bytes == 0);
+  CHECK(with_mqtt("max_session_bytes: -1").options.mqtt.max_session_bytes == -1);
+  CHECK(with_mqtt("max_session_bytes: 8GB").options.mqtt.max_session_bytes == int64_t{8} << 30);
+  CHECK(with_mqtt("max_session_bytes: '2K'").options.mqtt.max_session_bytes == 2048);
+  const auto tree = parse("mqtt { max_session_bytes: much }\n", "t.conf", parse_environment{});
+  CHECK_FALSE(load(tree.root, {}).errors.empty());
+}
+
 TEST_CASE("troupe mqtt: delete takes a client id, an account and a server", "[config]") {
   const auto plain = command_of({"delete", "valve"});
   REQUIRE(plain);

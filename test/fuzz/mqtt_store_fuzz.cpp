@@ -23,7 +23,7 @@ auto figures_in(const test::mqtt_store& s) {
 bool take_step(test::mqtt_store& s, uint8_t kind, std::string_view bytes) {
   switch (kind % 7) {
   case 0:
-    s.submit_bytes(bytes);
+    s.submit_bytes(bytes, kind < 128 ? first_level : built_release.level);
     break;
   case 1:
     s.core->on_parcel(bytes);
@@ -43,8 +43,10 @@ bool take_step(test::mqtt_store& s, uint8_t kind, std::string_view bytes) {
     break;
   default:
     if (!bytes.empty())
-      s.stream->append(bytes.substr(0, 1), {},
-                       encode_fields(record_version).append(bytes.substr(1)), 1);
+      s.stream->append(
+          bytes.substr(0, 1), {},
+          encode_fields(kind < 128 ? record_version : later_record_version).append(bytes.substr(1)),
+          1);
     s.restart();
     s.greet();
     return !bytes.empty();

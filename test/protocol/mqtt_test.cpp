@@ -23,6 +23,21 @@ frame whole(std::string_view packet) {
   return out;
 }
 
+struct decoded_connect {
+  decoded_connect(std::string_view name, unsigned level, unsigned flags,
+                  std::initializer_list<std::string_view> fields = {"id"}) {
+    append_data(body, name);
+    body += {static_cast<char>(level), static_cast<char>(flags), '\0', '\0'};
+    for (const std::string_view one : fields)
+      append_data(body, one);
+    code = decode_connect({.type = packet_type::connect, .body = body}, packet).code;
+  }
+
+  std::string body;
+  connect_packet packet;
+  reason code = reason::success;
+};
+
 /// All texts of 1 to `longest` of these characters.
 std::vector<std::string> texts_of(std::string_view alphabet, size_t longest) {
   std::vector<std::string> all{""};
@@ -58,6 +73,7 @@ TEST_CASE("mqtt: a frame's length is known before its body, at each width", "[mq
     CHECK(part.is_whole == (length == 0));
     CHECK(read_frame(packet.substr(0, head), packet.size() - 1, part).code
           == reason::packet_too_large);
+    CHECK(part.bytes == packet.size());
   }
 }
 
@@ -75,6 +91,51 @@ TEST_CASE("mqtt: a CONNECT is read whole, and refused if cut anywhere", "[mqtt]"
     cut.body.remove_suffix(1);
     CHECK(decode_connect(cut, read).code == reason::malformed_packet);
   }
+}
+
+TEST_CASE("mqtt: the protocol name and level tell MQTT 3.1 and bridges", "[mqtt]") {
+  for (const unsigned level : {3U, 4U, 0x83U, 0x84U}) {
+    const bool is_old = (level & 7) == 3;
+    const decoded_connect got(is_old ? "MQIsdp" : "MQTT", level, 2);
+    CHECK(got.code == reason::success);
+    CHECK(got.packet.level.value_or(version::v5) == version::v3_1_1);
+    CHECK(got.packet.is_v3_1 == is_old);
+    CHECK(got.packet.is_bridge == (level > 4));
+    CHECK(decoded_connect(is_old ? "MQTT" : "MQIsdp", level, 2).code
+          == reason::unsupported_protocol_version);
+  }
+  CHECK(decoded_connect("MQIsdp", 5, 2).code == reason::unsupported_protocol_version);
+  CHECK(decoded_connect("MQTT", 0x85, 2).code == reason::unsupported_protocol_version);
+}
+
+TEST_CASE("mqtt: only 3.1 may set flags of CONNECT without their fields", "[mqtt]") {
+  for (const unsigned flags : {0x01U, 0x08U, 0x20U, 0x80U, 0xC0U}) {
+    CHECK(decoded_connect("MQIsdp", 3, flags).code == reason::success);
+    CHECK(decoded_connect("MQTT", 4, flags).code == reason::malformed_packet);
+  }
+  CHECK(decoded_connect("MQIsdp", 3, 0xC0, {"id", "u"}).packet.user == "u");
+  CHECK(decoded_connect("MQIsdp", 3, 0xC0, {"id", "u", "p"}).packet.password == "p");
+  CHECK(decoded_connect("MQIsdp", 3, 0xC4).code == reason::malformed_packet);
+}
+
+TEST_CASE("mqtt: a user name may be empty, and a client id of 3.1 may not", "[mqtt]") {
+  CHECK(decoded_connect("MQTT", 4, 0x82, {"id", ""}).code == reason::success);
+  CHECK(decoded_connect("MQIsdp", 3, 2, {""}).code == reason::client_identifier_not_valid);
+}
+
+TEST_CASE("mqtt: only 3.1 may set DUP on PUBREL, SUBSCRIBE and UNSUBSCRIBE", "[mqtt]") {
+  frame out;
+  for (const std::string& packet : {"\x6A\0"s, "\x60\0"s, "\x8A\0"s, "\xAA\0"s}) {
+    CHECK_FALSE(read_frame(packet, SIZE_MAX, out, true));
+    CHECK(read_frame(packet, SIZE_MAX, out).code == reason::malformed_packet);
+  }
+  CHECK(read_frame("\xC8\0"s, SIZE_MAX, out, true).code == reason::malformed_packet);
+}
+
+TEST_CASE("mqtt: a filter has no white space but blanks", "[mqtt]") {
+  for (const char* bad : {"a\tb", "a/\r", "\n/#", "+/\f", "a\x7F", "$share/g/\t"})
+    CHECK_FALSE(convert_filter(bad, version::v3_1_1));
+  CHECK(convert_filter("a b/#", version::v3_1_1).has_value());
 }
 
 TEST_CASE("mqtt: answers in both versions", "[mqtt]") {

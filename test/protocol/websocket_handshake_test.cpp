@@ -252,6 +252,25 @@ TEST_CASE("Paths of other protocols are not taken for clients", "[protocol][webs
   CHECK(judge(with_target("/any/path?q")).is == upgrade_outcome::kind::upgraded);
 }
 
+TEST_CASE("A subprotocol of MQTT counts on any path but a leaf's", "[protocol][websocket]") {
+  upgrade_rules rules;
+  rules.mqtt = rules.leaf_nodes = true;
+  const auto offer = [&](const std::string& path, const std::string& names) {
+    std::string text = usual + "Sec-WebSocket-Protocol: " + names + "\r\n\r\n";
+    return judge(text.replace(4, 1, path), rules);
+  };
+  for (const char* path : {"/", "/ws", "/mqtt"}) {
+    CHECK(offer(path, "mqtt").facts.mqtt);
+    CHECK(offer(path, "mqttv3.1").answer.ends_with("Protocol: mqttv3.1\r\n\r\n"));
+    CHECK(offer(path, "mqttv3.1, mqtt").answer.ends_with("Protocol: mqtt\r\n\r\n"));
+  }
+  CHECK(judge(with_target("/mqtt"), rules).answer.ends_with("Protocol: mqtt\r\n\r\n"));
+  CHECK_FALSE(offer("/", "nats, mqtts").facts.mqtt);
+  CHECK_FALSE(offer("/leafnode", "mqtt").facts.mqtt);
+  rules.mqtt = false;
+  CHECK(offer("/", "mqtt").reason == "mqtt websocket endpoint not enabled");
+}
+
 TEST_CASE("Frames without masks are for leaf nodes alone", "[protocol][websocket]") {
   const std::string plain = usual + "Nats-No-Masking: true\r\n\r\n";
   CHECK_FALSE(judge(plain).facts.no_masking);

@@ -168,8 +168,13 @@ void cluster_simulation::heal() {
 std::vector<simulated_end*> cluster_simulation::open_ends(const simulated_server& of) {
   std::vector<simulated_end*> found;
   for (simulated_end& end : ends)
-    if (end.is_open() && end.server == &of) found.push_back(&end);
+    if (end.is_open() && end.server == &of && !end.wake_client) found.push_back(&end);
   return found;
+}
+
+void cluster_simulation::on_change(simulated_end& end) {
+  if (end.wake_client) after(0ns, end.wake_client);
+  else end.server->reactors.wake();
 }
 
 bool cluster_simulation::route_broke(const simulated_server& a, const simulated_server& b,

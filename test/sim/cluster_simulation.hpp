@@ -85,7 +85,7 @@ public:
 
 private:
   void on_line(simulated_end& from, std::string_view line) override;
-  void on_change(simulated_end& end) override { end.server->reactors.wake(); }
+  void on_change(simulated_end& end) override;
   void log(config::log_level level, std::string_view text) override;
   void crash(size_t node, bool with_kernel);
   void on_introduction(simulated_end& from, std::string_view json);

@@ -216,7 +216,7 @@ io_result simulated_machine::write(simulated_end& end, const iovec* pieces, int 
   in_order(end, [to = end.other, text] {
     if (!to->has_ended) to->input += text;
   });
-  split_lines(end, text);
+  if (end.kind != link_port::mqtt) split_lines(end, text);
   return {io_status::ok, bytes};
 }
 

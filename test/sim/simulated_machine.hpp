@@ -21,8 +21,8 @@ namespace troupe::test {
 class simulated_process;
 class simulated_server;
 
-/// The kinds of links, by the port at which a server accepts them.
-enum class link_port : uint16_t { route = 6222, gateway = 7222, leaf = 7422 };
+/// The kinds of connections, by the port at which a server accepts them.
+enum class link_port : uint16_t { route = 6222, gateway = 7222, leaf = 7422, mqtt = 1883 };
 
 /// One end of a connection, as the kernel has it. It outlives its `transport`.
 struct simulated_end {
@@ -53,6 +53,8 @@ struct simulated_end {
   bool has_introduced = false;    // the dialer of a route has sent its INFO
 
   std::vector<std::function<void()>> withheld;
+  /// Set at the end of a client, whose `server` is the one that it has dialed.
+  std::function<void()> wake_client;
 
   const socket_set* watcher = nullptr;
   epoll_event watched{};

@@ -10,6 +10,8 @@
 #include <utility>
 
 #include "actors/leaf/leaf_actor.hpp"
+#include "actors/mqtt/mqtt_connection.hpp"
+#include "actors/node/listener_setup.hpp"
 #include "actors/routing/exchange.hpp"
 #include "config/load.hpp"
 #include "config/version.hpp"
@@ -92,7 +94,14 @@ void simulated_server::boot() {
     for (reactor_index r = 0; r < world_.reactor_count; ++r)
       shard(r, account).seed(world_.below(UINT64_MAX));
   watch_for_failures();
+  if (policy->mqtt) open_mqtt();
   if (options().jetstream) open_streams();
+}
+
+void simulated_server::open_mqtt() {
+  devices = std::make_shared<mqtt::mqtt_service>(context_, reactors.drivers, troupe::has_links);
+  for (reactor_index r = 0; r < world_.reactor_count; ++r)
+    hub(r).serve_mqtt(mqtt::make_connection_factory(devices));
 }
 
 void simulated_server::open_streams() {
@@ -100,7 +109,9 @@ void simulated_server::open_streams() {
   setup.disk = process.host.disk.mount();
   if (const result<void> opened = streams.open(options(), setup); !opened)
     return world_.fail(host_of_node(node) + " does not start: " + opened.error().context);
-  streams.start({&world_.system, &reactors.drivers, context_, hubs_, {}});
+  jetstream_service::environment parts{&world_.system, &reactors.drivers, context_, hubs_, {}};
+  if (devices) parts.make_tenant = devices->tenant_factory();
+  streams.start(std::move(parts));
 }
 
 node_policy_ptr simulated_server::make_policy() const {
@@ -117,6 +128,12 @@ node_policy_ptr simulated_server::make_policy() const {
   info.headers = true;
   info.jetstream = policy->options->jetstream;
   info.max_payload = policy->options->max_payload;
+  if (policy->options->mqtt.port == 0) return policy;
+  const auto own = std::make_shared<listener_policy>();
+  const auto same_login = [&](const config::server_options&) { return policy->auth; };
+  if (const auto ok = fill_listener_policy(*own, listener_kind::mqtt, *policy, same_login); !ok)
+    throw std::runtime_error(ok.error().context);
+  policy->mqtt = own;
   return policy;
 }
 
@@ -158,6 +175,7 @@ void simulated_server::finish_streams() {
 }
 
 void simulated_server::stop() {
+  if (devices) devices->stop();
   finish_streams();
   links_.close();
   reactors.wake();
@@ -183,7 +201,18 @@ simulated_server::~simulated_server() {
 
 bool simulated_server::is_up() const { return world_.servers[node].get() == this; }
 
+void simulated_server::accept_device(links::open_socket from) {
+  const auto socket = std::make_shared<accepted_socket>();
+  socket->upgraded = std::move(from.socket);
+  socket->kind = listener_kind::mqtt;
+  socket->ip = "device";
+  socket->port = from.address.port;
+  caf::anon_send(hubs_[world_.below(hubs_.size())], socket);
+  reactors.wake();
+}
+
 void simulated_server::accept(simulated_end& end) {
+  if (end.kind == link_port::mqtt) return accept_device(world_.socket_of(end));
   const auto socket = std::make_shared<links::open_socket>(world_.socket_of(end));
   if (end.kind == link_port::route) caf::anon_send(links_.routes->handle(), socket);
   else if (end.kind == link_port::gateway) caf::anon_send(links_.gateways->handle(), socket);

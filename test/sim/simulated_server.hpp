@@ -1,5 +1,5 @@
-// One life of a server: its accounts, its hubs, its `link_services` and its `jetstream_service`,
-// made from a configuration as a node makes them.
+// One life of a server: its accounts, its hubs, its `link_services`, its `jetstream_service` and
+// its `mqtt_service`, made from a configuration as a node makes them.
 #pragma once
 
 #include <caf/scoped_actor.hpp>
@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/mqtt/mqtt_service.hpp"
 #include "actors/node/jetstream_setup.hpp"
 #include "actors/node/link_services.hpp"
 #include "actors/session/client_hub.hpp"
@@ -36,7 +37,7 @@ public:
   simulated_server& operator=(const simulated_server&) = delete;
 
   bool is_up() const;
-  /// Hands the end of a new connection to the supervisor of its kind.
+  /// Hands the end of a new connection to the supervisor of its kind, or to a hub.
   void accept(simulated_end& end);
   void enter_lame_duck();
   /// The first stage of a clean stop.
@@ -63,10 +64,13 @@ public:
   simulated_process process;
   simulated_reactors reactors;
   jetstream_service streams;
+  std::shared_ptr<mqtt::mqtt_service> devices; // nullptr without an `mqtt` block
 
 private:
   void boot();
+  void open_mqtt();
   void open_streams();
+  void accept_device(links::open_socket from);
   node_policy_ptr make_policy() const;
   void open_accounts();
   void watch_for_failures();

@@ -1,6 +1,11 @@
 // The costs of searches and removals, in steps of the index and in reads.
+#include <algorithm>
+#include <random>
+#include <set>
 #include <string>
+#include <vector>
 
+#include "protocol/subject/level_skipper.hpp"
 #include "storage/match_search.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -52,6 +57,14 @@ struct searched_store {
       search.on_taken(*store, filters, from);
       ++from;
     }
+  }
+  std::vector<std::string> list(const std::string& filter, size_t at_once) const {
+    std::vector<std::string> found;
+    const auto note = [&](std::string_view one, const subject_state&) { found.emplace_back(one); };
+    std::string from;
+    for (bool more = true; more;)
+      more = store->subjects(filter, from, at_once, note);
+    return found;
   }
 
   storage::test::faulty_file_system files{1};
@@ -166,4 +179,42 @@ TEST_CASE_METHOD(searched_store, "search: the index knows the subject of each me
   REQUIRE(store->remove(stream_seq{7}));
   for (const uint64_t n : {1, 2, 3, 5, 6})
     CHECK(store->index().subject_of(stream_seq{n}) == subjects[n - 1]);
+}
+
+TEST_CASE_METHOD(searched_store, "search: a wildcard costs by the tokens of its level") {
+  for (const std::string site : {"a", "a-b", "b"})
+    for (int i = 0; i < 3000; ++i)
+      add(site + ".device" + std::to_string(i) + ".state");
+  const std::string filter = GENERATE("*.device2.state", "*.device2.>", "*.none.*", "*");
+  const uint64_t before = steps();
+  CHECK(list(filter, 256).size() == (filter.starts_with("*.device2") ? 3U : 0U));
+  CHECK(steps() - before < 400);
+}
+
+TEST_CASE_METHOD(searched_store, "search: skipping finds the same subjects as a plain scan") {
+  std::mt19937 dice(GENERATE(1U, 2U, 3U));
+  // With bytes on both sides of the separator.
+  const std::vector<std::string> tokens{"a", "a-", "a/", "ab", "!", "\xff", ">", "*", "*"};
+  const auto draw = [&] {
+    std::string text = tokens[dice() % tokens.size()];
+    for (auto more = dice() % 5; more > 0; --more)
+      text.append(".").append(tokens[dice() % tokens.size()]);
+    return text;
+  };
+  std::set<std::string> all;
+  while (all.size() < 2000)
+    add(*all.insert(draw()).first);
+  for (int round = 0; round < 200; ++round) {
+    const std::string filter = draw();
+    CAPTURE(filter);
+    std::vector<std::string> expected;
+    std::string skipped_to;
+    for (const std::string& subject : all) {
+      if (!matches_filter(subject, filter))
+        skipped_to = std::max(skipped_to, end_of_mismatch(subject, filter));
+      else if (subject < skipped_to) FAIL(subject);
+      else expected.push_back(subject);
+    }
+    REQUIRE((list(filter, 1 + dice() % 200) == expected));
+  }
 }

@@ -218,7 +218,7 @@ class Ends(MqttCase):
     def test_refused_connects(self):
         self.assertEqual(self.device().login("", clean=False), 2)
         self.assertEqual(self.device().login(b"\xff"), 2)
-        self.assertEqual(self.device().login(user=""), 4)
+        self.assertEqual(self.device().login(user=""), 0 if IS_TROUPE else 4)
         self.assertEqual(self.device().send(connect_packet(level=6)).connack(), 1)
 
     @troupe_only

@@ -119,7 +119,8 @@ class Failover(MqttClusterCase):
         self.assertEqual(self.device(a).login("pump", clean=False, will=("t", b"of a refused client", 1)), 3)
         self.assertEqual(self.device(a, 5).login("pump", clean=False, props=[("session_expiry", 60)]), 0x88)
         late = self.connected(a, will=("t", b"will", 1))
-        for sender in (quick, late):
+        late.publish("quick", b"behind any old will")
+        for sender in (quick, self.connected(a)):
             sender.publish("quick", b"goes on")
             self.assertEqual(payloads(live.take(1)), [b"goes on"])
         quick.publish("t", b"live")
@@ -130,6 +131,7 @@ class Failover(MqttClusterCase):
         self.cluster.start(b, c)
         self.assertEqual(waiting.acked(PUBACK, pid), 0)
         self.assertEqual(brief(stored.take(1)), [("t", b"waits", 1)])
+        self.assertEqual(payloads(live.take(1)), [b"behind any old will"])
         late.publish("t", b"after", 1)
         late.vanish()
         self.assertEqual(payloads(stored.take(2)), [b"after", b"will"])

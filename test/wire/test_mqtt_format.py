@@ -1,4 +1,4 @@
-"""MQTT sessions in format 1 of their records. The archive is never written again: a failure here is a broken promise."""
+"""MQTT sessions in each format of their records. An archive is never written again: a failure here is a broken promise."""
 
 import pathlib
 import shutil
@@ -6,14 +6,12 @@ import subprocess
 
 from harness import wait_until
 from harness.mqtt import PUBCOMP, PUBREC, PUBREL, Message, ack_packet, publish_packet
-from harness.mqtt_store import RetainedCase, payloads
+from harness.mqtt_store import RetainedCase, leave, login, payloads, user
 
-ARCHIVE = pathlib.Path(__file__).parent / "golden/stores/mqtt-1.tar.gz"
+ARCHIVES = pathlib.Path(__file__).parent / "golden/stores"
 
 
-class Released(RetainedCase):
-    """The store of a killed server, with a record of each kind."""
-
+class Archived(RetainedCase):
     serve = False
 
     def setUp(self):
@@ -21,8 +19,14 @@ class Released(RetainedCase):
         self.server.stop()
         shutil.rmtree(self.folder)
         pathlib.Path(self.folder).mkdir()
-        subprocess.run(["tar", "-xzf", ARCHIVE, "-C", self.folder], check=True)
+        subprocess.run(["tar", "-xzf", ARCHIVES / self.archive, "-C", self.folder], check=True)
         self.launch()
+
+
+class Released(Archived):
+    """The store of a killed server, with a record of each kind."""
+
+    archive = "mqtt-1.tar.gz"
 
     def test_queues_are_whole(self):
         away = self.resumed("away")
@@ -48,3 +52,23 @@ class Released(RetainedCase):
     def test_retained_messages_and_a_will_that_was_not_confirmed(self):
         wait_until(lambda: self.values("r/#") == [("r/1", b"kept"), ("r/2", b"own"), ("r/3", b"last")], "the will")
         self.assertEqual(self.retained("r/1")[0].props, [("user", ("k", "v"))])
+
+
+class SecondFormat(Archived):
+    """`wide` has 70 filters, one of them lowered to QoS 0 with a queue. A guest has been in `lock`."""
+
+    archive = "mqtt-2.tar.gz"
+    more = "no_auth_user: all, authorization { users: [%s, %s] }" % (user("all"), user("guest", 'permissions { subscribe: "hall.>" }'))
+
+    def test_further_filters(self):
+        self.shown("wide", subscriptions=70, queued=2, in_flight=1)
+        wide = self.resumed("wide")
+        self.assertEqual(payloads(wide, 3), [b"first", b"last", b"lowered"])
+        self.has_no_more(wide, "w/68")
+
+    def test_withheld_messages(self):
+        guest = self.resumed("lock", **login("guest"))
+        self.has_no_more(guest, "hall/end")
+        leave(guest)
+        self.shown("lock", user="all", queued=2, connected=False)
+        self.assertEqual(payloads(self.resumed("lock"), 2), [b"1234", b"5678"])

@@ -61,7 +61,7 @@ BAD_FIRST = {
     "NATS": b"CONNECT {}\r\n",
     "HTTP": b"GET / HTTP/1.1\r\n\r\n",
     "a PUBLISH, before its body": b"\x30\x7f",
-    "MQTT 3.1": packet(CONNECT, data("MQIsdp") + b"\3\2\0\0" + data("c")),
+    "MQTT 3.1 that is cut off": packet(CONNECT, data("MQIsdp") + b"\3\2\0\0"),
     "more than max_payload": b"\x10" + varint(1024 * 1024),
     "the reserved flag": packet(CONNECT, data("MQTT") + b"\4\3\0\0" + data("c")),
     "a password alone": connect_packet(password="p"),
@@ -131,12 +131,14 @@ class BadInput(MqttCase):
         near = self.start(config=mqtt_config(more=cluster.format("near", "")), monitor=True)
         far = self.start(config=mqtt_config(more=cluster.format("far", f'routes: ["{near.ports["cluster"][0]}"]')))
         lines = "a b\r\nRS- $G x\r\n"
-        subscriber = self.subscriber(lines, "a b", f"$share/{lines}/c d", server=near, options=1)
+        subscriber = self.subscriber("a b", f"$share/{lines}/c d", server=near, options=1)
+        refused = [lines, f"$share/g/{lines}", *(f"a{space}b" for space in "\t\r\n\f")]
+        self.assertEqual(subscriber.subscribe(*refused, options=1), [0x80] * len(refused))
         publisher = self.connected(server=far, level=5)
         for topic in ("a b", "c d"):
             wait_until(lambda t=topic: publisher.publish(t, b"x", 1) == 0, "the interest")
             self.assertEqual(subscriber.receive(), Message(topic, b"x", 1))
-        self.assertNotIn("[ERR]", near.log() + far.log())
+        self.assertNotRegex(near.log() + far.log(), r"\[ERR\](?!.*Subscription refused)")
 
     def test_unfinished_connects_cost_little_and_end(self):
         """Attack case 5."""

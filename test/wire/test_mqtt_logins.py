@@ -135,7 +135,9 @@ class Permissions(MqttCase):
         self.assertEqual(new.publish("up/x", qos=1, props=[("response", "$JS/ACK/x")]), 0x87)
         self.assertEqual(watcher.receive().topic, "up/new")
         self.server.wait_log('Publish Violation - Subject "denied"')
-        self.assertEqual(self.device().login(will=("denied", "", 0), **login("some")), 5)
+        self.connected("willing", will=("denied", "", 0), **login("some"))
+        self.connected("willing", **login("some")).publish("up/back")
+        self.assertEqual(watcher.receive().topic, "up/back")
 
     def test_subscriptions_and_deliveries(self):
         """Attack case 22."""

@@ -14,15 +14,16 @@ class Requests(StoreCase):
     jetstream = None
     more = f"""no_auth_user: all
       accounts {{
-        A {{ jetstream: JS, exports [{{service: help}}]
+        A {{ jetstream: STREAMS, exports [{{service: help}}]
              users: [{user("all")}
+                     {user("api", 'permissions { publish: "$JS.API.>" }')}
                      {user("asks", 'permissions { publish: "ask.>", subscribe: "back.>" }')}
                      {user("answers", 'permissions { subscribe: "ask.>", allow_responses: true }')}] }}
         B {{ users: [{user("b")}], imports [{{service: {{account: A, subject: help}}}}] }} }}"""
 
     @classmethod
     def store_config(cls, folder):
-        return super().store_config(folder).replace("JS", "disabled" if cls.jetstream is None else "enabled")
+        return super().store_config(folder).replace("STREAMS", "disabled" if cls.jetstream is None else "enabled")
 
     def asking(self, topic, **connect):
         return self.subscriber(topic, options=1, **connect)
@@ -130,11 +131,11 @@ class WithAStore(Requests):
         self.assertEqual(device.receive(), Message("back/kept", b"!", props=[("correlation", b"1")]))
 
     def test_an_audit_names_the_device_that_called_the_api(self):
-        audits, device = self.service("$JS.EVENT.ADVISORY.API"), self.asking("back/api", **login("all"))
+        audits, device = self.service("$JS.EVENT.ADVISORY.API"), self.asking("back/api", **login("api"))
         device.publish("$JS/API/STREAM/CREATE/B", b'{"name":"B"}', 1, props=[("response", "back/api")])
         self.assertEqual(json.loads(device.receive().payload)["config"]["name"], "B")
         client = next_json(audits)[1]["client"]
-        self.assertEqual([client[key] for key in ("acc", "user", "host", "client_type")], ["A", "all", "127.0.0.1", "mqtt"])
+        self.assertEqual([client[key] for key in ("acc", "user", "host", "client_type")], ["A", "api", "127.0.0.1", "mqtt"])
 
 
 if __name__ == "__main__":

@@ -5,8 +5,8 @@ import unittest
 
 from harness import hpub, pub, wait_until
 from harness.jetstream import header
-from harness.mqtt import NO_LOCAL, PUBLISH, PUBREC, PUBREL, RETAIN_AS_PUBLISHED, Message, ack_packet
-from harness.mqtt_store import StoreCase, leave, login, nats_login, numbers, payloads, publish_all, user
+from harness.mqtt import NO_LOCAL, NO_RETAINED, PUBLISH, PUBREC, PUBREL, RETAIN_AS_PUBLISHED, Message, ack_packet
+from harness.mqtt_store import StoreCase, leave, login, nats_login, numbers, payloads, publish_all, troubles, user
 from harness.status_case import metric
 
 
@@ -186,12 +186,13 @@ class Subscriptions(StoreCase):
         self.tell("again", b"x", qos=2)
         self.assertEqual(device.receive().qos, 0)
 
-    def test_subscribing_again_with_qos_0_drops_the_queue(self):
+    def test_subscribing_again_with_qos_0_keeps_the_queue(self):
         device = self.subscribed("lower", "lower", props=[("receive_maximum", 1)])
         self.tell("lower", *numbers(3))
         first = device.receive(ack=False)
         self.assertEqual(device.subscribe("lower"), [0])
         device.acknowledge(first)
+        self.assertEqual(payloads(device, 2), numbers(3, 1))
         self.shown("lower", queued=0, in_flight=0)
         self.has_no_more(device, "lower")
 
@@ -212,10 +213,14 @@ class Subscriptions(StoreCase):
         self.has_no_more(self.resumed("dollar"), "x/dollar")
 
     def test_the_most_subscriptions(self):
-        device = self.session("greedy")
-        self.assertEqual(device.subscribe(*(f"g/{n}" for n in range(4097)), options=1), [1] * 4096 + [0x97])
-        self.tell("g/4096", b"refused")
-        self.has_no_more(device, "g/4095")
+        """By their text; test_mqtt_long.py reaches their number."""
+        device, most, codes = self.session("greedy"), (16 << 20) // 4000, []
+        topics = [f"g/{n}".ljust(4000, "x") for n in range(most + 1)]
+        for start in range(0, len(topics), 200):
+            codes += device.subscribe(*topics[start:start + 200], options=1 | NO_RETAINED)
+        self.assertEqual(codes, [1] * most + [0x97])
+        self.tell(topics[-1], b"refused")
+        self.has_no_more(device, topics[-2])
 
     def test_nats_clients_reach_sessions_by_a_request(self):
         self.absent("msgs", "msgs/+", options=2)
@@ -346,11 +351,13 @@ class Accounts(StoreCase):
             self.tell(topic, b"x", **login("a"))
         device = self.resumed("p", **login("less"))
         self.assertEqual(device.receive().topic, "p/open")
-        self.shown("p", user="less", subscriptions=1, queued=0, in_flight=0)
+        self.shown("p", user="a", subscriptions=2, queued=2, in_flight=0)
         self.assertEqual(metric(self.server, "troupe_mqtt_left_out", cause="subscription"), 1)
         leave(device)
         self.tell("q", b"x", **login("a"))
-        self.has_no_more(self.resumed("p", **login("a")), "p/open", **login("a"))
+        device = self.resumed("p", **login("a"))
+        self.assertEqual([device.receive().topic for _ in range(3)], ["q", "p/secret", "q"])
+        self.has_no_more(device, "p/open", **login("a"))
 
     def test_a_message_in_flight_is_checked_again(self):
         device = self.subscribed("flying", "p/+", **login("a"))
@@ -361,9 +368,11 @@ class Accounts(StoreCase):
 
     def test_a_shared_message_that_its_member_may_not_see_is_counted(self):
         device = self.subscribed("member", "$share/g/p/+", **login("less"))
+        before = troubles(self.server, "withheld")
         self.tell("p/secret", b"x", **login("a"))
         self.has_no_more(device, "p/open", **login("a"))
-        self.assertEqual(metric(self.server, "troupe_mqtt_left_out", cause="shared"), 1)
+        self.shown("member", queued=0, in_flight=0)
+        self.assertEqual(troubles(self.server, "withheld"), before + 1)
 
     def test_a_mapping_comes_before_the_store(self):
         self.absent("mapped", "old", "new", **login("a"))

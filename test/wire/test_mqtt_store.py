@@ -14,6 +14,7 @@ from harness.status_case import metric, problems
 
 class Limits(StoreCase):
     serve = False
+    block = "max_session_bytes: -1"
 
     def fill(self):
         """Until the session "away" gets no more; returns how many it has."""
@@ -79,9 +80,10 @@ class Limits(StoreCase):
         self.assertEqual(len(watcher.receive().payload), 3)
 
     def test_retained_messages_that_do_not_fit_are_counted(self):
-        self.connected().publish("kept", b"x" * 20_000, 1, retain=True)
+        self.connected().publish("kept", b"x" * 20_000, 2, retain=True)
         self.edit(STORE, max_bytes=10_000)
-        device = self.subscribed("a", "kept")
+        device = self.subscribed("a", "kept", options=2)
+        self.assertEqual(device.receive(), Message("kept", b"x" * 20_000, 1, retain=True))
         wait_until(lambda: problems(self.server, "mqtt_store"), "the problem")
         self.has_no_more(device, "kept")
 
@@ -174,7 +176,8 @@ class Guards(StoreCase):
                 device, topic = self.connected(), subject.replace(".", "/")
                 self.assertEqual([device.publish(topic, qos=1), device.publish("a", qos=1, props=[("response", topic)])], [0x87, 0x87])
                 self.assertEqual(device.subscribe(topic), [0x87])
-                self.assertEqual(self.device().login(will=(topic, "x", 1)), 0x87)
+                self.connected(will=(topic, "x", 1)).raw.close()
+        self.assertEqual(metric(self.server, "troupe_mqtt_left_out", cause="will"), 4)
 
     def test_consumers_do_not_deliver_there(self):
         nats = self.asker()

@@ -6,7 +6,7 @@ import unittest
 from harness import free_port, wait_until
 from harness.certificates import client_context
 from harness.mqtt import MqttCase, mqtt_config, mqtt_port, troupe_only
-from harness.mqtt_store import HOUR, leave
+from harness.mqtt_store import HOUR, leave, login
 from harness.reload_case import ReloadOptionCase
 from harness.tls_case import CA, tls
 
@@ -144,6 +144,36 @@ class Block(MqttReloadCase):
             device = self.persistent(t)
             self.assertEqual((device.connack(), device.offered["session_expiry"]), (0, 0))
             wait_until(lambda: "cannot be created" in t.server.json("/mqttz")["accounts"][0].get("reason", ""), "the reason in /mqttz")
+
+    def test_bind_sessions(self):
+        more = "jetstream {}\n" + USERS % "b"
+        with self.running(mqtt_config(more=more), "-sd", "{dir}", login=APP) as t:
+            owner = self.connected("valve", t.server, 4, clean=False, **login("app"))
+            clean = self.connected("bell", t.server, 4, **login("app"))
+            clean.publish("nobody", qos=1)
+            t.reload(mqtt_config("bind_sessions: true", more))
+            self.assertEqual(clean.last_words(), [])
+            other = {"clean": False, **login("dev")}
+            self.assertEqual(self.device(t.server).login("valve", **other), 0x87)
+            owner.fence()
+            t.reload(mqtt_config(more=more))
+            self.assertTrue(self.connected("valve", t.server, **other).present)
+            self.assertEqual(owner.last_words(), [])
+
+    def test_max_session_bytes(self):
+        with self.storing("max_session_bytes: 10000") as t:
+            away = {"client_id": "away", "server": t.server, "level": 4, "clean": False}
+            leave(self.subscriber("a", options=1, **away))
+            t.reload(mqtt_config("max_session_bytes: -1", "jetstream {}"))
+            publisher = self.connected(server=t.server)
+            for _ in range(30):
+                publisher.publish("a", b"x" * 1000, 1)
+            self.assertEqual(t.server.json("/mqttz")["accounts"][0]["store"]["messages"], 30)
+            t.reload(mqtt_config("max_session_bytes: 10000", "jetstream {}"))
+            for _ in range(10):
+                publisher.publish("a", b"x" * 1000, 1)
+            t.server.wait_log('its messages; last the session "away"')
+            self.assertFalse(self.connected(**away).present)
 
     def expires(self, option):
         """It caps new sessions, and ends one from before the reload."""

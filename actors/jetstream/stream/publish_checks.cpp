@@ -8,6 +8,7 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/counter.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
 
@@ -215,11 +216,14 @@ struct publish_checks {
                   <= volume->room() + volume->headroom() / 4 * 3;
   }
 
+  bool has_sequences() const {
+    return value(store.totals().last) < UINT64_MAX - 2 - staged_messages();
+  }
+
   objection resources() const {
     if (stream.disk_is_full || !stream.usage.server_has_room() || !fits_volume())
       return publish_result::refusal(api_errc::insufficient_resources);
-    if (value(store.totals().last) >= UINT64_MAX - 2 - staged_messages())
-      return store_failed("the stream has used up its sequences");
+    if (!has_sequences()) return store_failed("the stream has used up its sequences");
     const auto more = static_cast<std::int64_t>(staged_bytes() + bytes());
     return refuse_if(m.is_wanted && !stream.usage.account_has_room(more)
                          && !stream.usage.account_has_room(growth(more)),
@@ -260,7 +264,59 @@ struct publish_checks {
       return store_failed("maximum bytes exceeded");
     return subject_refuses ? store_failed("maximum messages per subject exceeded") : objection{};
   }
+
+  /// An MQTT client deletes a retained message by a marker: a message without a body.
+  bool is_deletion_without_room(const api_error& why) const {
+    return m.body.empty() && config.name == mqtt::retained_stream && !batch
+           && m.origin == message_origin::client
+           && (is(why, api_errc::insufficient_resources)
+               || is(why, api_errc::account_resources_exceeded)
+               || (is(why, api_errc::stream_store_failed) && !size()));
+  }
+
+  /// A marker passes only in place of a value, and is no larger. So the stream does not grow, full
+  /// followers admit the entry, and repeated deletions write nothing to a full disk.
+  objection delete_retained(const publish_result& refusal) const {
+    using outcome = publish_result::outcome;
+    const auto there = store.subject(m.subject);
+    if (!there) return publish_result{outcome::duplicate, store.totals().last};
+    const auto last = store.read(there->last);
+    if (would_wait(last)) return publish_result{outcome::needs_read, there->last};
+    if (last && last->body.empty()) return publish_result{outcome::duplicate, there->last};
+    const std::uint64_t per_subject = limit_of(config.max_msgs_per_subject);
+    if (per_subject == 0 || there->messages < per_subject) return refusal;
+    shrink_marker(store.size_of(there->first));
+    if (!fits_volume() || !has_sequences()) return refusal;
+    return discard_new();
+  }
+
+  /// Keeps, as far as they fit, the flag by which nats-server knows a marker, and a will's id.
+  void shrink_marker(std::uint64_t most_bytes) const {
+    const std::string flag = std::string(header_line) + "Nmqtt-RFlags:-1\r\n\r\n";
+    m.set_headers(said.msg_id.empty() ? flag : add_header(flag, "Nats-Msg-Id", said.msg_id));
+    if (bytes() > most_bytes || size()) m.set_headers(flag);
+    if (bytes() > most_bytes || size()) m.set_headers({});
+  }
 };
+
+objection first_objection_of(const publish_checks& checks) {
+  using c = publish_checks;
+  const incoming_message& m = checks.m;
+  if (m.headers.empty())
+    return checks.in_order<&c::seal, &c::size, &c::count, &c::resources, &c::discard_new>();
+  if (m.origin != message_origin::client)
+    return checks.in_order<&c::seal, &c::duplicate, &c::count, &c::size, &c::resources,
+                           &c::raise_ttl, &c::discard_new>();
+  if (checks.batch)
+    return checks.in_order<&c::increment, &c::stream_name, &c::ttl_allowed, &c::ttl_valid,
+                           &c::duplicate, &c::source_header, &c::count, &c::last_of_stream,
+                           &c::last_of_subject, &c::schedule, &c::cancellation, &c::rollup,
+                           &c::last_id, &c::size, &c::resources, &c::raise_ttl, &c::discard_new>();
+  return checks.in_order<&c::seal, &c::size, &c::increment, &c::stream_name, &c::ttl_allowed,
+                         &c::last_of_subject, &c::last_of_stream, &c::schedule, &c::cancellation,
+                         &c::source_header, &c::duplicate, &c::last_id, &c::rollup, &c::count,
+                         &c::size, &c::resources, &c::ttl_valid, &c::raise_ttl, &c::discard_new>();
+}
 
 } // namespace
 
@@ -274,22 +330,11 @@ void batch_prefix::add(const incoming_message& m, const storage::stream_store& s
 
 objection check_publish(const checked_stream& stream, incoming_message& m,
                         const batch_prefix* batch, std::int64_t now) {
-  using c = publish_checks;
   const publish_checks checks{stream, m, batch, now};
-  if (m.headers.empty())
-    return checks.in_order<&c::seal, &c::size, &c::count, &c::resources, &c::discard_new>();
-  if (m.origin != message_origin::client)
-    return checks.in_order<&c::seal, &c::duplicate, &c::count, &c::size, &c::resources,
-                           &c::raise_ttl, &c::discard_new>();
-  if (batch)
-    return checks.in_order<&c::increment, &c::stream_name, &c::ttl_allowed, &c::ttl_valid,
-                           &c::duplicate, &c::source_header, &c::count, &c::last_of_stream,
-                           &c::last_of_subject, &c::schedule, &c::cancellation, &c::rollup,
-                           &c::last_id, &c::size, &c::resources, &c::raise_ttl, &c::discard_new>();
-  return checks.in_order<&c::seal, &c::size, &c::increment, &c::stream_name, &c::ttl_allowed,
-                         &c::last_of_subject, &c::last_of_stream, &c::schedule, &c::cancellation,
-                         &c::source_header, &c::duplicate, &c::last_id, &c::rollup, &c::count,
-                         &c::size, &c::resources, &c::ttl_valid, &c::raise_ttl, &c::discard_new>();
+  objection found = first_objection_of(checks);
+  if (found && found->why && checks.is_deletion_without_room(*found->why)) [[unlikely]]
+    found = checks.delete_retained(*found);
+  return found;
 }
 
 objection check_batch_arrival(const checked_stream& stream, incoming_message& m) {

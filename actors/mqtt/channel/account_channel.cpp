@@ -20,6 +20,9 @@ constexpr std::string_view notice_prefix = "$MQTT.JSA.";
 constexpr nanos channel_tick = std::chrono::milliseconds(100);
 /// A store that is silent for so long gets no new sessions.
 constexpr nanos stalled_after = std::chrono::seconds(1);
+/// Of being stalled. The last answer was at most a heartbeat before that.
+constexpr nanos cut_off_after = std::chrono::seconds(store_core::longest_silence_s)
+                                - channel_core::heartbeat_every - stalled_after;
 constexpr size_t most_input_bytes = size_t{96} << 20, input_bytes_per_turn = size_t{512} * 1024;
 /// A body of this size is shared among the outboxes of its receivers.
 constexpr size_t shared_body_bytes = 4096;
@@ -104,7 +107,7 @@ void account_channel::close_clients(closed_reason why) {
 void account_channel::end(closed_reason why) {
   size_t unrouted = 0;
   for (const auto& [id, member] : members_) {
-    unrouted += member->steps.clear();
+    unrouted += member->steps.clear() + (member->has_unsent_will() && !member->client() ? 1 : 0);
     if (member_client* client = member->client()) client->on_channel_end(why);
   }
   if (unrouted > 0)
@@ -139,6 +142,15 @@ std::string account_channel::inbox_for(member_id member, uint64_t number) {
   return inbox_ + std::to_string(static_cast<uint64_t>(member)) + '.' + std::to_string(number);
 }
 
+std::string account_channel::mark_live_groups(const message_parts& message) {
+  if (has_store() ? !store_obeys_marks_ : !makes_copies_) return {};
+  const std::vector<std::string> groups = port_.live_groups(message.subject);
+  if (groups.empty()) return {};
+  std::string marked = with_live_groups(message.headers, groups);
+  if (!port_.terms().carries(marked, message.body)) marked.clear();
+  return marked;
+}
+
 /// By its reply subject the own store knows the copy, and leaves it out.
 void account_channel::copy(const message_parts& message) {
   copy_subject_.assign(copy_prefix).append(message.subject);
@@ -149,7 +161,7 @@ void account_channel::copy(const message_parts& message) {
     return port_.report("lost", "a message does not reach nats-server or other domains, since its "
                                 "headers make it exceed max_payload");
   port_.publish({copy_subject_, headers, message.body},
-                has_store() ? subject_ + ".c" : std::string());
+                has_store() || !live_groups_of(headers).empty() ? subject_ + ".c" : std::string());
 }
 
 const std::string& account_channel::retained_domain() const {
@@ -169,7 +181,7 @@ bool account_channel::ask_for_page(const channel_member& from, page_request what
 /// In the form of nats-server's notice, a PubAck for its session record, so that it obeys too.
 void account_channel::announce(channel_member& member) {
   if (!std::exchange(hears_notices_, true)) port_.listen(std::string(notice_prefix) + "*.SP.*.*");
-  const std::string_view client_id = member.client()->mqtt_client_id();
+  const std::string_view client_id = member.client()->takeover_id();
   const std::string hash = account_hash(client_id);
   member.id_hash = key_of_hash(hash);
   by_hash_.emplace(member.id_hash, member.id());
@@ -196,7 +208,7 @@ void account_channel::take_notice(std::string_view hash, std::string_view json) 
     member_client* const client = member.client();
     if (client
         && (!client_id.exists()
-            || (client_id.text() == client->mqtt_client_id()
+            || (client_id.text() == client->takeover_id()
                 && std::cmp_greater(notice["seq"].number(), member.since_us))))
       client->on_session_lost(closed_reason::duplicate_client_id);
   }
@@ -259,6 +271,7 @@ void account_channel::take_parcel(std::string_view bytes) {
   }
   if (news.what != channel_core::news::kind::welcome) return;
   store_queue_ = copy_queue_of(link_.life());
+  store_obeys_marks_ &= link_.level() >= mqtt_records.since;
   take_outcomes(news.done);
   // Of two requests for one session, the later one has to come last again.
   std::vector<channel_member*> all;
@@ -268,6 +281,9 @@ void account_channel::take_parcel(std::string_view bytes) {
   std::ranges::sort(all, {}, &channel_member::id);
   for (channel_member* member : all)
     member->on_welcome(link_.confirmed());
+  if (std::exchange(has_memory_, false))
+    for (channel_member* member : all)
+      member->on_store_found();
 }
 
 void account_channel::take_answers(std::string_view bytes) {
@@ -295,6 +311,8 @@ void account_channel::take_answers(std::string_view bytes) {
     } else if (auto* attached = std::get_if<attach_answer>(&next)) {
       if (channel_member* member = find(attached->member)) member->on_answer(std::move(*attached));
       else if (attached->is_kept) submit(detach_op{attached->member});
+    } else if (const auto* terms = std::get_if<dealing_terms>(&next)) {
+      store_obeys_marks_ = terms->obeys_marks;
     } else if (const channel_member* member = find(std::get<eviction>(next).member)) {
       if (member->client()) member->client()->on_session_lost(closed_reason::duplicate_client_id);
     }
@@ -392,6 +410,9 @@ void account_channel::tick(nanos now) {
   const bool is_troubled =
       finder_.verdict() == store_verdict::open || link_.silence(now) > stalled_after;
   if (!std::exchange(is_troubled_, is_troubled)) troubled_since_ = now;
+  const bool is_cut_off =
+      is_troubled && port_.terms().is_linked && now - troubled_since_ >= cut_off_after;
+  if (!std::exchange(is_cut_off_, is_cut_off) && is_cut_off) let_clients_go();
   if (!is_troubled) return;
   search_again(); // the stream may have been deleted
   if (now - troubled_since_ < port_.terms().patience
@@ -400,6 +421,18 @@ void account_channel::tick(nanos now) {
   reported_at_ = now;
   port_.report("away", "the session store does not answer, so QoS 1 and 2 wait: check the stream "
                        "$MQTT_store and the way to JetStream");
+}
+
+void account_channel::let_clients_go() {
+  size_t closed = 0;
+  for (const auto& [id, member] : members_) {
+    if (!member->client() || !(member->is_kept() || member->stores_will())) continue;
+    member->client()->on_session_lost(closed_reason::session_store_failure);
+    ++closed;
+  }
+  if (closed > 0)
+    port_.report("lost", "this server is cut off from the session store, and closes the clients "
+                         "with a session or a will, so that they move to another one");
 }
 
 /// JetStream may come after the clients, and their messages need it from then on.

@@ -72,6 +72,11 @@ public:
   /// It knows where messages and retained messages go.
   bool is_settled() const { return has_store() || (lacks_store() && has_memory_); }
   bool takes_sessions() const;
+  /// The store is about to give this channel up, and to publish its wills.
+  bool is_cut_off() const { return is_cut_off_; }
+  bool has_heard_store_since(nanos time) const { return link_.heard_at() > time; }
+  level_number level() const { return link_.level(); }
+  channel_id id() const { return id_; }
   bool has_go_sessions() const { return finder_.has_go_sessions(); }
   bool awaits_copies() const { return finder_.has_go_consumers(); }
   /// Connections with waiting steps are not read; beyond that, messages are refused.
@@ -83,6 +88,8 @@ public:
   /// Returns its number.
   uint64_t submit(const operation& op);
   void submit(const operation& op, const channel_member& from, awaited_by who, uint64_t serial = 0);
+  /// The header block with `Nmqtt-Live` for a message with QoS 1 or 2. Empty: it needs none.
+  std::string mark_live_groups(const message_parts& message);
   /// Publishes a message with QoS 1 or 2 for nats-server and the stores of other domains.
   void copy_for_others(const message_parts& message) {
     if (makes_copies_) copy(message);
@@ -126,6 +133,7 @@ private:
   nanos next_search() const;
   void reset();
   void tick(nanos now);
+  void let_clients_go();
   void advance_touched();
   const std::string& retained_domain() const;
 
@@ -148,7 +156,8 @@ private:
   std::string store_subject_, store_queue_, copy_subject_;
   uint64_t last_member_ = 0, connections_ = 0;
   nanos tick_at_{}, reported_at_{}, troubled_since_{};
-  bool has_memory_ = false, makes_copies_ = false, has_copied_ = false;
+  bool has_memory_ = false, makes_copies_ = false, has_copied_ = false, is_cut_off_ = false;
+  bool store_obeys_marks_ = false;
   bool hears_notices_ = false, has_inbox_ = false, was_ready_ = false, is_troubled_ = false;
 };
 

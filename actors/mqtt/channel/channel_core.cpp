@@ -34,7 +34,7 @@ void channel_core::greet(nanos now) {
   sent_at_ = now - repeat_after;
 }
 
-uint64_t channel_core::add(const operation& op) {
+[[gnu::flatten]] uint64_t channel_core::add(const operation& op) {
   open_(op);
   ++last_;
   if (open_.view().size() >= batch_bytes || last_ - sealed_ >= batch_operations) seal();

@@ -57,6 +57,7 @@ public:
   bool was_silent_for(nanos span, nanos now) const {
     return now - heard_at_ >= span || (gap_ >= span && now - gap_ended_at_ < span);
   }
+  nanos heard_at() const { return heard_at_; }
   bool is_open() const { return phase_ == phase::open; }
   uint64_t confirmed() const { return confirmed_; }
   bool has_unconfirmed() const { return confirmed_ < last_; }

@@ -12,15 +12,23 @@ namespace troupe::mqtt {
 channel_member::channel_member(account_channel& channel, member_id id, member_client& client)
     : steps(channel, *this), channel_(channel), client_(&client), id_(id) {}
 
-channel_member::~channel_member() { drop_request(); }
+channel_member::~channel_member() {
+  if (request_ && request_->move) request_->move->abandon();
+}
 
 // -- attaching
 
 void channel_member::attach(attach_op request) {
   request.member = id_;
   request.since_ms = channel_.port().now() / std::chrono::milliseconds(1);
+  if (request.kind == attach_kind::comes_late)
+    request.since_ms -= (channel_.port().unix_us() - since_us) / 1000;
   feed_ = request.feed;
+  stores_will_ = request.will.has_value();
+  if (request.kind != attach_kind::comes_late)
+    steps.gate = request.will ? step_gate::all : step_gate::stored;
   request_ = std::make_unique<open_request>(open_request{std::move(request)});
+  request_->has_will = stores_will_;
   if (!submit_request()) channel_.touch(*this);
 }
 
@@ -30,10 +38,11 @@ bool channel_member::ask_for_session() {
     standing_ = standing::loose; // the next SUBSCRIBE tries again
     return false;
   }
-  attach({.client_id = std::string(client_->mqtt_client_id()),
-          .kind = attach_kind::comes_late,
-          .creates = true,
-          .feed = feed_});
+  attach_op request = client_->new_request();
+  request.kind = attach_kind::comes_late;
+  request.creates = true;
+  request.feed = feed_;
+  attach(std::move(request));
   return true;
 }
 
@@ -48,7 +57,6 @@ bool channel_member::submit_request() {
   attach_op& op = request_->op;
   request_->may_move = op.kind != attach_kind::comes_late && channel_.has_go_sessions();
   if (request_->may_move) op.feed.level = feed_.level = feed_level::nothing;
-  stores_will_ = op.will.has_value();
   request_->number = channel_.submit(op);
   return true;
 }
@@ -58,8 +66,8 @@ void channel_member::on_answer(attach_answer answer) {
   standing_ = answer.is_kept ? standing::kept : standing::loose;
   if (request_->op.kind == attach_kind::comes_late && !answer.is_kept)
     standing_ = standing::refused;
-  else if (!answer.is_kept) stores_will_ = false;
-  if (is_kept() && feed_.level != request_->op.feed.level) channel_.submit(feed_op{id_, feed_});
+  steps.open_gate();
+  if (is_kept() && feed_ != request_->op.feed) channel_.submit(feed_op{id_, feed_});
   attach_outcome outcome{answer.code, answer.is_kept, answer.was_present, std::move(answer.filters),
                          std::move(answer.unreleased)};
   is_new_ = !answer.was_present;
@@ -75,13 +83,17 @@ void channel_member::on_answer(attach_answer answer) {
 
 void channel_member::end_request(attach_outcome outcome) {
   const bool is_late = request_->op.kind == attach_kind::comes_late;
-  if (!is_kept()) publish_unstored_will();
+  // A later connection has the client id, and its messages must not be followed by this will.
+  const bool is_outdated = outcome.code == reason::session_taken_over;
+  if (!is_kept()) stores_will_ = is_outdated;
+  if (is_outdated) steps.drop_will();
+  else if (!is_kept()) publish_unstored_will();
+  if (is_outdated && request_->has_will) steps.drop_retained(); // a device's state is newer by now
   drop_request();
   channel_.touch(*this);
   if (!client_) return;
-  if (outcome.code == reason::session_taken_over)
-    return client_->on_session_lost(closed_reason::duplicate_client_id);
-  if (!is_late) client_->on_attached(std::move(outcome));
+  if (is_outdated) return client_->on_session_lost(closed_reason::duplicate_client_id);
+  if (!is_late || outcome.code == reason::not_authorized) client_->on_attached(std::move(outcome));
   if (feed_.level == feed_level::nothing) set_level(feed_level::all);
 }
 
@@ -94,10 +106,12 @@ void channel_member::publish_unstored_will() {
   const publish_flags flags = flags_of(will.headers);
   steps.publish({.message = {will.subject, {}, will.headers, will.body, true},
                  .qos = flags.qos,
-                 .retain = flags.retain});
+                 .retain = flags.retain,
+                 .is_will = true});
 }
 
 void channel_member::drop_request() {
+  steps.open_gate();
   const std::unique_ptr<open_request> request = std::move(request_);
   if (request && request->move) request->move->abandon();
 }
@@ -107,6 +121,15 @@ void channel_member::on_welcome(uint64_t confirmed) {
   else if (request_ && !request_->answer && request_->number != 0 && request_->number <= confirmed)
     request_->number = channel_.submit(request_->op);
 }
+
+void channel_member::on_store_found() {
+  if (!client_) return;
+  if (has_retained_in_memory_) gap_at_ = nanos::min();
+  client_->on_store_found();
+  channel_.touch(*this);
+}
+
+void channel_member::note_gap() { gap_at_ = std::min(gap_at_, channel_.port().now()); }
 
 // -- a session of nats-server
 
@@ -168,8 +191,25 @@ void channel_member::keep(const message_parts& retained, uint8_t qos) {
   channel_.submit(keep_op{id_, qos, true, retained}, *this, awaited_by::own_message);
 }
 
-void channel_member::forget(const stored_filter& filter) {
-  if (is_kept()) channel_.submit(filter_op{id_, filter, true});
+void channel_member::decline(uint64_t serial, bool is_subscribed) {
+  if (!is_kept()) return;
+  // An older store takes it for an acknowledgement.
+  if (channel_.level() < mqtt_records.since && !is_subscribed)
+    return client_->on_session_lost(closed_reason::authentication_failure);
+  channel_.submit(ack_op{id_, serial, false, denial{feed_.rights.value_or(0), is_subscribed}},
+                  *this, awaited_by::denial);
+}
+
+void channel_member::set_terms(feed_terms terms) {
+  terms.level = feed_.level;
+  if (std::exchange(feed_, terms) != terms && is_kept()) channel_.submit(feed_op{id_, feed_});
+}
+
+void channel_member::hold_feed() {
+  feed_.level = feed_level::own_only;
+  if (!is_kept()) return;
+  ++open_keeps_;
+  channel_.submit(feed_op{id_, feed_}, *this, awaited_by::hold);
 }
 
 void channel_member::set_level(feed_level level) {
@@ -182,12 +222,15 @@ void channel_member::ask_for_repetition() {
 
 void channel_member::on_outcome(awaited_by who, uint64_t serial, reason code) {
   if (who == awaited_by::step) return steps.on_outcome(code);
+  if (who == awaited_by::group_copy) return steps.on_group_copy(code);
   if (who == awaited_by::own_message) {
     --open_keeps_;
     has_more_first_ |= !is_failure(code);
-    if (code == reason::quota_exceeded)
-      channel_.port().report("retained", "a retained message does not reach a persistent session, "
-                                         "since the session store is full");
+  }
+  if (who == awaited_by::hold) --open_keeps_;
+  if (who == awaited_by::will) {
+    if (is_failure(code)) steps.drop_will();
+    steps.open_gate();
   }
   if (who == awaited_by::move && request_) {
     --request_->open_operations;
@@ -197,6 +240,9 @@ void channel_member::on_outcome(awaited_by who, uint64_t serial, reason code) {
   if (code == reason::session_taken_over)
     client_->on_session_lost(closed_reason::duplicate_client_id);
   else if (who == awaited_by::receipt) client_->on_receipt_stored(serial);
+  else if (who == awaited_by::own_message) client_->on_kept(!is_failure(code));
+  else if (who == awaited_by::denial && is_failure(code))
+    client_->on_session_lost(closed_reason::authentication_failure);
 }
 
 // -- messages
@@ -236,13 +282,21 @@ void channel_member::part() {
   client_ = nullptr;
   replies_.reset();
   if (!request_ || (request_->number != 0 && !request_->answer)) return;
+  // A clean connection has to end the old session, also if the store returns after it. Its will
+  // waits too, since only the store knows whether the client is back.
+  constexpr size_t most_waiting_will_bytes = 1024;
   attach_op& op = request_->op;
-  if (request_->answer || op.kind != attach_kind::starts_new || op.expiry_s > 0
-      || channel_.has_many_leavers())
-    return drop_request();
-  // A clean connection has to end the old session, also if the store returns after it.
-  op.creates = false;
-  op.will.reset();
+  const bool stays = !request_->answer && op.kind == attach_kind::starts_new && op.expiry_s == 0
+                     && !channel_.has_many_leavers();
+  if (!request_->answer && (!stays || (op.will && op.will->bytes() > most_waiting_will_bytes)))
+    stores_will_ = false;
+  if (!stays) drop_request();
+}
+
+void channel_member::check_own_will() {
+  if (!is_kept() || !channel_.port().terms().is_linked) return;
+  steps.gate = step_gate::stored;
+  channel_.submit(feed_op{id_, feed_}, *this, awaited_by::will);
 }
 
 void channel_member::leave(bool was_accepted, bool keeps_will, uint32_t expiry_s,
@@ -251,6 +305,10 @@ void channel_member::leave(bool was_accepted, bool keeps_will, uint32_t expiry_s
   if (steps.has_unrouted() && !channel_.has_many_leavers()) lease_ = std::move(lease);
   was_accepted_ = was_accepted;
   if (!was_accepted && request_ && request_->number == 0) drop_request();
+  if (!keeps_will && request_ && request_->number == 0) {
+    request_->op.creates &= steps.has_unrouted(); // a successor waits for those
+    request_->op.will.reset();
+  }
   keeps_will_ = keeps_will;
   expiry_s_ = expiry_s;
   has_left_ = true;
@@ -270,10 +328,21 @@ bool channel_member::submit_detach() {
 void channel_member::on_reset(bool has_published_wills) {
   const bool was_asking = request_ && request_->number != 0;
   if (!is_kept() && !was_asking && !steps.awaits_outcomes()) return;
+  // Its messages still wait, and it may be back elsewhere: the store has to judge its will.
+  if (was_asking && steps.gate == step_gate::all && request_->op.expiry_s == 0
+      && request_->op.kind == attach_kind::starts_new && !steps.awaits_outcomes()) {
+    request_->number = 0;
+    return;
+  }
+  const bool may_be_back = is_kept() && has_published_wills && channel_.port().terms().is_linked;
   if (!has_published_wills || !is_kept()) stores_will_ = false;
   standing_ = standing::loose;
   open_keeps_ = 0;
   steps.start_over();
+  if (may_be_back) { // on another server, so a will of its own could come too late
+    stores_will_ = true;
+    steps.drop_will();
+  }
   publish_unstored_will();
   drop_request();
   if (client_) client_->on_session_lost(closed_reason::session_store_failure);
@@ -286,6 +355,15 @@ bool channel_member::advance() {
       && (steps.empty() || request_->op.kind != attach_kind::resumes))
     std::exchange(request_->once_committed, nullptr)(request_->is_whole);
   if (lease_ && !steps.has_unrouted()) channel_.end_lease(std::move(lease_));
+  if (client_ && gap_at_ != nanos::max()) {
+    if (channel_.lacks_store() || channel_.has_heard_store_since(gap_at_)) {
+      gap_at_ = nanos::max();
+      channel_.port().report("retained", "a client is closed, so that it sends again a retained "
+                                         "message that JetStream has missed");
+      client_->on_session_lost(closed_reason::session_store_failure);
+    }
+    waits = true;
+  }
   if (client_) client_->on_progress();
   return waits;
 }

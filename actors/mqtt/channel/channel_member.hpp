@@ -15,7 +15,17 @@
 namespace troupe::mqtt {
 
 /// Who hears the outcome of an operation.
-enum class awaited_by : uint8_t { step, receipt, renewal, own_message, move };
+enum class awaited_by : uint8_t {
+  step,
+  group_copy,
+  receipt,
+  renewal,
+  own_message,
+  move,
+  denial,
+  hold,
+  will
+};
 
 class channel_member final : private move_target {
 public:
@@ -31,13 +41,19 @@ public:
   bool is_kept() const { return standing_ == standing::kept; }
   /// The store publishes its will.
   bool stores_will() const { return stores_will_; }
+  bool has_unsent_will() const { return request_ && request_->op.will && request_->number == 0; }
   /// Counts the messages that have come from nats-server's streams.
   uint64_t move_progress() const;
   void acknowledge(uint64_t serial, bool is_receipt);
   void keep(const message_parts& retained, uint8_t qos);
   /// The store has yet to send a message of `keep`.
   bool awaits_own() const { return open_keeps_ > 0 || has_more_first_; }
-  void forget(const stored_filter& filter);
+  /// Its client may not read that delivery.
+  void decline(uint64_t serial, bool is_subscribed);
+  /// Keeps the level.
+  void set_terms(feed_terms terms);
+  /// Sets `own_only`, and `awaits_own` until the store has that.
+  void hold_feed();
   void set_level(feed_level level);
   /// All that is in flight comes again.
   void ask_for_repetition();
@@ -46,6 +62,8 @@ public:
   /// The connection closes, and must not use the member after `leave`. A will for `steps` may
   /// follow `part`. `lease` is kept until all its messages are routed.
   void part();
+  /// Before such a will: it is dropped if the store has admitted a later connection.
+  void check_own_will();
   void leave(bool was_accepted, bool keeps_will, uint32_t expiry_s, std::shared_ptr<void> lease);
 
   // -- for its steps
@@ -59,6 +77,9 @@ public:
   /// False: the store needs none.
   bool submit_detach();
   void route(const routed_publish& message);
+  /// A retained message is not stored. The client is closed once it can begin again.
+  void note_gap();
+  void note_retained_in_memory() { has_retained_in_memory_ = true; }
 
   // -- for the channel
 
@@ -67,6 +88,7 @@ public:
   void on_delivery(const stored_delivery& what);
   /// `confirmed`: the last operation that the store has.
   void on_welcome(uint64_t confirmed);
+  void on_store_found();
   bool on_response(uint64_t number, const routing::message& m);
   /// The store has forgotten the channel.
   void on_reset(bool has_published_wills);
@@ -83,6 +105,7 @@ private:
   enum class standing : uint8_t { loose, kept, refused };
   struct open_request {
     attach_op op;
+    bool has_will = false;                  // also if a DISCONNECT has withdrawn it
     uint64_t number = 0;                    // 0: it is not submitted
     std::optional<attach_outcome> answer{}; // while a move runs
     std::shared_ptr<go_session_move> move{};
@@ -110,11 +133,12 @@ private:
   std::unique_ptr<reply_table> replies_;
   std::shared_ptr<void> lease_;
   feed_terms feed_;
+  nanos gap_at_ = nanos::max();
   uint32_t open_keeps_ = 0, expiry_s_ = 0;
   standing standing_ = standing::loose;
   bool stores_will_ = false, keeps_will_ = false;
   bool is_new_ = false, was_accepted_ = false; // its session; its client
-  bool has_more_first_ = false, has_left_ = false;
+  bool has_more_first_ = false, has_left_ = false, has_retained_in_memory_ = false;
 };
 
 } // namespace troupe::mqtt

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "actors/mqtt/store/store_wire.hpp"
 #include "actors/session/session_settings.hpp"
@@ -47,6 +48,8 @@ public:
   virtual bool publish(const message_parts& message, std::string_view reply) = 0;
   /// Whether anyone outside of that queue group subscribes.
   virtual bool has_interest(std::string_view subject, std::string_view own_queue) = 0;
+  /// The shared subscriptions on that subject which have a member that no store serves.
+  virtual std::vector<std::string> live_groups(std::string_view /*subject*/) { return {}; }
   /// For `account_channel::on_message`. Once for each filter.
   virtual void listen(const std::string& filter) = 0;
   /// Starts the node's memory of retained messages. False: `work` is called once it answers.

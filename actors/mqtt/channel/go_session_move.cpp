@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/mqtt/channel/store_finder.hpp"
+#include "actors/mqtt/store/filter_changes.hpp"
 #include "actors/mqtt/store/session_table.hpp"
 #include "protocol/base64.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -101,7 +102,7 @@ void go_session_move::read_record(const json_value& record) {
   for (const auto& [subject, qos] : record["subs"].members()) {
     stored_filter filter{std::string(subject)};
     filter.options.qos = static_cast<uint8_t>(std::min<uint64_t>(qos.number(), 2));
-    if (is_sound(filter) && moved_.filters.size() < session_table::most_filters)
+    if (is_sound(filter) && moved_.filters.size() < most_session_filters)
       moved_.filters.push_back(std::move(filter));
   }
   for (const auto& [sid, config] : record["cons"].members()) {

@@ -26,6 +26,7 @@ struct queued_publish {
   bool retain = false;
   packet_id once{}; // the store is to keep this id until its release
   std::string_view user{};
+  bool is_will = false;
 };
 
 /// A SUBSCRIBE or UNSUBSCRIBE whose answer waits for the store.
@@ -41,9 +42,10 @@ struct filter_change {
   std::string codes;
   std::vector<edit> edits;
   bool wants_retained = false;
+  std::string packet; // its body, until the messages before it are routed
 
   size_t bytes() const {
-    size_t sum = sizeof *this + codes.size();
+    size_t sum = sizeof *this + codes.size() + packet.size();
     for (const edit& one : edits)
       sum += sizeof one + one.filter.subject.size() + one.filter.queue.size();
     return sum;
@@ -72,12 +74,18 @@ public:
   /// The store has committed a PUBREC.
   virtual void on_receipt_stored(uint64_t serial) = 0;
   virtual void on_page(parcel in) = 0;
+  /// Of each `channel_member::keep`, in their order.
+  virtual void on_kept(bool is_stored) = 0;
+  /// JetStream has come after the client, whose retained messages were those in memory.
+  virtual void on_store_found() = 0;
   /// An answer to a request of the client, under its response topic.
   virtual bool on_response(const routing::message& m) = 0;
 
   // In the order of the client's packets.
   virtual void route(const routed_publish& message) = 0;
   virtual void on_outcome(packet_type answer, packet_id id, reason code) = 0;
+  /// Carries out the `packet` of one that has waited.
+  virtual filter_change take_filters(const filter_change& waiting) = 0;
   virtual void on_filters_changed(const filter_change& change) = 0;
 
   /// After any of these calls: it may have room again.
@@ -87,8 +95,13 @@ public:
   /// The member is gone, and must not be used any more.
   virtual void on_channel_end(closed_reason why) = 0;
 
+  /// False: a retained message has to wait for an earlier SUBSCRIBE.
+  virtual bool may_retain(std::string_view subject) = 0;
   virtual bool may_route(std::string_view subject) = 0;
-  virtual std::string_view mqtt_client_id() const = 0;
+  /// A connection with the same one takes this one over.
+  virtual std::string_view takeover_id() const = 0;
+  /// With who it is, and what it takes.
+  virtual attach_op new_request() const = 0;
 
 protected:
   ~member_client() = default;

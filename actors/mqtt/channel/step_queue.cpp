@@ -1,6 +1,7 @@
 #include "actors/mqtt/channel/step_queue.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "actors/mqtt/channel/account_channel.hpp"
@@ -30,18 +31,16 @@ bool step_queue::is_full() const {
              || channel_.is_congested());
 }
 
-bool step_queue::has_unrouted() const {
-  return std::ranges::any_of(steps_, [](const step& one) { return one.message != nullptr; });
-}
-
 bool step_queue::awaits_outcomes() const {
-  return std::ranges::any_of(steps_, [](const step& one) { return one.open_operations > 0; });
+  return awaits_group_copy_
+         || std::ranges::any_of(steps_, [](const step& one) { return one.open_operations > 0; });
 }
 
 // -- new steps
 
 void step_queue::push(step next) {
   if (submitted_ == steps_.size()) progress_at_ = channel_.port().now();
+  if (next.message) ++messages_;
   steps_.push_back(std::move(next));
   channel_.touch(member_);
 }
@@ -54,14 +53,16 @@ void step_queue::publish(const queued_publish& what) {
   }
   step next{step_kind::publish, answer_to(what), what.id, what.qos};
   if (is_clear() && what.qos == 1 && !what.retain && channel_.has_store()
-      && !channel_.awaits_copies()) [[likely]] {
-    const message_parts parts{m.subject, m.headers, m.body};
+      && !channel_.awaits_copies() && gate == step_gate::none) [[likely]] {
+    message_parts parts{m.subject, m.headers, m.body};
+    const std::string marked = channel_.mark_live_groups(parts);
+    if (!marked.empty()) parts.headers = marked;
     channel_.submit(publish_op{member_.id(), {}, parts}, member_, awaited_by::step);
     next.open_operations = 1;
     steps_.push_back(std::move(next));
     written_ = ++submitted_;
     channel_.copy_for_others(parts);
-    return member_.route(m);
+    return member_.route({m.subject, m.reply, parts.headers, m.body, m.has_waited});
   }
   next.message = std::make_unique<held_publish>(held_publish{std::string(m.subject),
                                                              std::string(m.reply),
@@ -72,6 +73,10 @@ void step_queue::publish(const queued_publish& what) {
   if (what.retain)
     next.message->retained_headers = retained_block(m.subject, m.headers, m.body.empty(),
                                                     {channel_.port().terms().node_hash, what.user});
+  next.message->is_will = what.is_will;
+  if (what.is_will && what.retain)
+    add_will_id(next.message->retained_headers,
+                static_cast<uint64_t>(channel_.id()) + static_cast<uint64_t>(member_.id()));
   count(next.message->bytes());
   push(std::move(next));
 }
@@ -83,13 +88,60 @@ void step_queue::answer(packet_type type, packet_id id, reason code) {
 void step_queue::release(packet_id id) { push({step_kind::release, packet_type::pubcomp, id}); }
 
 void step_queue::change(filter_change what) {
+  if (!what.packet.empty()) ++deferred_;
   count(what.bytes());
   push({.kind = step_kind::filters, .change = std::make_unique<filter_change>(std::move(what))});
 }
 
 void step_queue::detach() { push({step_kind::detach}); }
 
+void step_queue::take_filters(filter_change& change) {
+  if (change.packet.empty() || !member_.has_client()) return;
+  filter_change taken = member_.client()->take_filters(change);
+  --deferred_;
+  uncount(std::exchange(change, std::move(taken)).bytes());
+  count(change.bytes());
+}
+
+void step_queue::take_deferred_filters() {
+  for (const step& one : steps_)
+    if (one.change) take_filters(*one.change);
+}
+
+void step_queue::drop_will() {
+  for (step& one : std::span(steps_).subspan(written_))
+    if (one.message && one.message->is_will) one.code = reason::session_taken_over;
+}
+
+void step_queue::drop_retained() {
+  for (step& one : std::span(steps_).subspan(written_)) {
+    if (!one.message || one.message->retained_headers.empty() || is_failure(one.code)) continue;
+    one.code = reason::session_taken_over;
+    channel_.port().report("retained", "a retained message that waited for JetStream is dropped, "
+                                       "since its client has connected again meanwhile");
+  }
+}
+
+void step_queue::open_gate() {
+  if (std::exchange(gate, step_gate::none) != step_gate::none) restart_patience();
+}
+
+void step_queue::restart_patience() {
+  is_overdue_ = false;
+  repeats_ = 0;
+  progress_at_ = channel_.port().now();
+}
+
 // -- writes to streams
+
+/// No retained message passes an earlier SUBSCRIBE.
+bool step_queue::may_write(const step& one) const {
+  if (!channel_.is_settled() || gate != step_gate::none) return false;
+  if (!member_.has_client()) return true;
+  if (one.change) return one.change->packet.empty();
+  return !one.message || one.message->retained_headers.empty()
+         || member_.client()->may_retain(one.message->subject);
+}
 
 void step_queue::write(size_t place) {
   step& one = steps_[place];
@@ -106,6 +158,7 @@ void step_queue::write(size_t place) {
   message.open_writes = 0;
   if (!message.retained_headers.empty())
     send(to_retained, retained_prefix, message.retained_headers);
+  if (message.open_writes != 0 && channel_.lacks_store()) member_.note_retained_in_memory();
   message.is_copied |= one.qos > 0 && channel_.awaits_copies();
   if (message.is_copied) send(to_go_stream, copy_prefix, without_message_id(message.headers));
 }
@@ -176,17 +229,22 @@ bool step_queue::submit_publish(size_t place) {
   step& one = steps_[place];
   const held_publish& message = *one.message;
   const bool is_retained = !message.retained_headers.empty();
+  if (gate == step_gate::all) return false;
   if (place >= written_ ? is_retained || one.qos > 0 : message.open_writes != 0) {
     // A client that waits for an acknowledgement can wait on. The repetition of a message with
     // `once` would not be written.
     if (!is_overdue_ || message.once != packet_id{} || (one.qos > 0 && member_.has_client()))
       return false;
-    if (is_retained) refuse_write(one, reason::unspecified_error, "JetStream does not answer");
+    if (is_retained) {
+      refuse_write(one, reason::unspecified_error, "JetStream does not answer");
+      member_.note_gap();
+    }
   }
   if (is_failure(one.code)) {
     take_message(one);
     return true;
   }
+  if (one.qos > 0) mark_live_groups(*one.message);
   if (one.qos > 0 && channel_.has_store()) {
     channel_.submit(
         publish_op{member_.id(), message.once, {message.subject, message.headers, message.body}},
@@ -203,8 +261,20 @@ bool step_queue::submit_publish(size_t place) {
   return true;
 }
 
+/// Not before its submission: a live member may leave while it waits.
+void step_queue::mark_live_groups(held_publish& message) {
+  if (!live_groups_of(message.headers).empty()) return;
+  std::string marked = channel_.mark_live_groups({message.subject, message.headers, message.body});
+  if (marked.empty()) return;
+  count(marked.size() - message.headers.size());
+  message.headers = std::move(marked);
+}
+
 bool step_queue::submit_filters(step& one) {
   filter_change& change = *one.change;
+  if (!change.packet.empty() && unrouted_ > 0) return false;
+  if (!change.packet.empty()) restart_patience(); // later writes have waited for it
+  take_filters(change);
   if (!change.edits.empty() && !member_.is_kept()) {
     if (member_.has_client() && member_.ask_for_session()) return false;
     for (const filter_change::edit& edit : change.edits)
@@ -245,6 +315,7 @@ void step_queue::uncount(size_t bytes) {
 
 std::unique_ptr<step_queue::held_publish> step_queue::take_message(step& one) {
   uncount(one.message->bytes());
+  --messages_;
   return std::move(one.message);
 }
 
@@ -252,6 +323,32 @@ void step_queue::route(const held_publish& message, uint8_t qos) {
   if (qos > 0 && !message.is_copied)
     channel_.copy_for_others({message.subject, message.headers, message.body});
   member_.route({message.subject, message.reply, message.headers, message.body, true});
+}
+
+/// The last live member of a group may have left while the message waited for its commit.
+bool step_queue::stores_for_left_groups(step& one) {
+  held_publish* const m = one.message.get();
+  if (awaits_group_copy_) return true;
+  if (!m || is_failure(one.code) || live_groups_of(m->headers).empty() || !channel_.has_store()
+      || channel_.level() < mqtt_records.since)
+    return false;
+  const size_t bytes = m->bytes();
+  const std::string rest = split_live_groups(m->headers, channel_.port().live_groups(m->subject));
+  if (rest.empty()) return false;
+  uncount(bytes);
+  count(m->bytes());
+  channel_.submit(publish_op{member_.id(), {}, {m->subject, rest, m->body}}, member_,
+                  awaited_by::group_copy);
+  awaits_group_copy_ = true;
+  return true;
+}
+
+/// The other subscriptions have the message, so it cannot be refused any more.
+void step_queue::on_group_copy(reason code) {
+  awaits_group_copy_ = false;
+  if (is_failure(code))
+    channel_.port().report("full", "a shared subscription misses a message, since its last live "
+                                   "member has left and the store is full");
 }
 
 void step_queue::finish(size_t place) {
@@ -276,12 +373,14 @@ void step_queue::finish(size_t place) {
 bool step_queue::advance() {
   if (std::exchange(is_advancing_, true)) return true;
   const rollback done([this] { is_advancing_ = false; });
-  for (; written_ < steps_.size() && channel_.is_settled(); ++written_)
-    write(written_);
   uint32_t finished = 0;
   for (bool goes_on = true; goes_on;) {
-    for (; finished < submitted_ && steps_[finished].open_operations == 0; ++finished)
+    for (; finished < submitted_ && steps_[finished].open_operations == 0
+           && !stores_for_left_groups(steps_[finished]);
+         ++finished)
       finish(finished);
+    for (; written_ < steps_.size() && may_write(steps_[written_]); ++written_)
+      write(written_);
     goes_on = submitted_ < steps_.size() && submit(submitted_);
     if (goes_on) written_ = std::max(written_, ++submitted_);
   }
@@ -307,14 +406,12 @@ void step_queue::start_over() {
 }
 
 size_t step_queue::clear() {
-  size_t unrouted = 0;
-  for (const step& one : steps_)
-    if (one.message) ++unrouted;
   uncount(held_bytes_);
   passed_ += steps_.size();
   steps_.clear();
-  written_ = submitted_ = answered_ = unrouted_ = 0;
-  return unrouted;
+  awaits_group_copy_ = false;
+  written_ = submitted_ = answered_ = unrouted_ = deferred_ = 0;
+  return std::exchange(messages_, 0);
 }
 
 } // namespace troupe::mqtt

@@ -19,6 +19,9 @@ namespace troupe::mqtt {
 class account_channel;
 class channel_member;
 
+/// Which messages wait until the store has put wills in order.
+enum class step_gate : uint8_t { none, stored, all };
+
 class step_queue {
 public:
   step_queue(account_channel& channel, channel_member& member)
@@ -29,9 +32,12 @@ public:
 
   bool empty() const { return steps_.empty(); }
   /// No message waits to be routed, so the next one may go at once.
-  bool is_clear() const { return submitted_ == steps_.size() && unrouted_ == 0; }
+  bool is_clear() const {
+    return submitted_ == steps_.size() && unrouted_ == 0 && gate != step_gate::all;
+  }
   bool is_full() const;
-  bool has_unrouted() const;
+  bool has_unrouted() const { return messages_ > 0; }
+  bool defers_filters() const { return messages_ > 0 || deferred_ > 0; }
   bool awaits_outcomes() const;
 
   void publish(const queued_publish& what);
@@ -40,9 +46,17 @@ public:
   void release(packet_id id);
   void change(filter_change what);
   void detach();
+  /// The client leaves, and its session has to hear of its last changes.
+  void take_deferred_filters();
+  // Unless they are written already.
+  void drop_will();
+  void drop_retained();
+  /// The patience with its writes begins now.
+  void open_gate();
 
   /// Of its operations, in their order.
   void on_outcome(reason code);
+  void on_group_copy(reason code);
   /// `ticket`: as in the reply subject of the write.
   void on_written(uint64_t ticket, const api_response& ack);
   void on_tick(nanos now);
@@ -53,6 +67,8 @@ public:
   /// Returns the number of messages that were never routed.
   size_t clear();
 
+  step_gate gate = step_gate::none;
+
 private:
   enum class step_kind : uint8_t { publish, answer, release, filters, detach };
   struct held_publish {
@@ -60,7 +76,7 @@ private:
     std::string retained_headers; // empty: it is not retained
     packet_id once{};
     uint8_t open_writes = 0; // a bit for each stream
-    bool is_copied = false;
+    bool is_copied = false, is_will = false;
 
     size_t bytes() const {
       return sizeof *this + subject.size() + reply.size() + headers.size() + body.size()
@@ -79,11 +95,17 @@ private:
   };
 
   void push(step next);
+  bool may_write(const step& one) const;
   void write(size_t place);
   /// False: it has to wait.
   bool submit(size_t place);
   bool submit_publish(size_t place);
+  void mark_live_groups(held_publish& message);
+  void take_filters(filter_change& change);
   bool submit_filters(step& one);
+  /// True: the step waits for that.
+  bool stores_for_left_groups(step& one);
+  void restart_patience();
   void finish(size_t place);
   void count(size_t bytes);
   void uncount(size_t bytes);
@@ -99,10 +121,10 @@ private:
   // So many steps have come that far.
   uint32_t written_ = 0, submitted_ = 0, answered_ = 0;
   uint32_t unrouted_ = 0; // among the submitted ones
-  uint32_t held_bytes_ = 0;
+  uint32_t held_bytes_ = 0, messages_ = 0, deferred_ = 0;
   uint8_t round_ = 0, repeats_ = 0; // of writes; without progress
   bool is_overdue_ = false;         // its writes have had no answer for the channel's patience
-  bool is_advancing_ = false;
+  bool is_advancing_ = false, awaits_group_copy_ = false;
 };
 
 } // namespace troupe::mqtt

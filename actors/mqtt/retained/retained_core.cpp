@@ -12,20 +12,60 @@ namespace troupe::mqtt {
 void retained_core::on_request(std::string_view bytes, std::string_view reply) {
   auto asked = read_page_request(bytes, reply);
   if (!asked || waiting_bytes_ > most_waiting_bytes) return;
-  requests_.push_back({std::move(*asked), std::string(reply)});
-  waiting_bytes_ += requests_.back().bytes();
+  if (!waiting_.emplace(std::string(reply), asked->number).second) return;
+  request_line& line = asked->from.empty() ? new_ : costly_;
+  line.push_back({std::move(*asked), std::string(reply)});
+  waiting_bytes_ += line.back().bytes();
 }
 
 store_step retained_core::work(const store_turn& turn) {
   if (turn.is_reading) return {};
-  step_budget for_pages, for_upkeep;
-  for (; !requests_.empty() && for_pages && turn.takes_deliveries; requests_.pop_front()) {
-    if (const auto missing = serve(requests_.front(), turn, for_pages)) return {false, missing};
-    waiting_bytes_ -= requests_.front().bytes();
+  step_budget for_new, for_costly, for_upkeep;
+  std::optional<stream_seq> missing;
+  if (turn.takes_deliveries) {
+    const auto missing_for_new = serve_new(turn, for_new);
+    while (!costly_.empty() && for_costly && !missing)
+      missing = serve_first(costly_, turn, for_costly);
+    if (missing_for_new) missing = missing_for_new;
+    if (missing) return {false, missing};
   }
-  auto missing = follow(for_upkeep);
+  missing = follow(for_upkeep);
   if (!missing) missing = remove_due(turn.unix_ns / jetstream::millisecond_ns, for_upkeep);
-  return {!for_pages || !for_upkeep, missing};
+  return {!for_new || !for_costly || !for_upkeep, missing};
+}
+
+bool retained_core::is_cheap(const page_request& asked, step_budget& budget) const {
+  constexpr size_t few_looks = page_writer::most_looks / 8;
+  if (!has_wildcard(asked.filter)) return true;
+  const storage::stream_store& store = stream_.store();
+  const uint64_t steps_before = store.index().steps;
+  std::string from;
+  const bool has_more = store.subjects(std::string(retained_prefix) + asked.filter, from, few_looks,
+                                       [](std::string_view, const storage::subject_state&) {});
+  budget.spend((store.index().steps - steps_before) / 4);
+  return !has_more;
+}
+
+std::optional<stream_seq> retained_core::serve_new(const store_turn& turn, step_budget& budget) {
+  while (!new_.empty() && budget) {
+    if (!is_cheap(new_.front().what, budget)) {
+      costly_.push_back(std::move(new_.front()));
+      new_.pop_front();
+    } else if (const auto missing = serve_first(new_, turn, budget)) {
+      return missing;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<stream_seq> retained_core::serve_first(request_line& line, const store_turn& turn,
+                                                     step_budget& budget) {
+  waiting_request& first = line.front();
+  if (const auto missing = serve(first, turn, budget)) return missing;
+  waiting_bytes_ -= first.bytes();
+  waiting_.erase(std::pair{first.reply, first.what.number});
+  line.pop_front();
+  return std::nullopt;
 }
 
 std::optional<stream_seq> retained_core::serve(waiting_request& request, const store_turn& turn,

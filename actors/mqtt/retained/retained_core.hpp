@@ -5,6 +5,7 @@
 #pragma once
 
 #include <deque>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,7 +23,7 @@ public:
 
   retained_core(jetstream::stream_core& stream, store_port& port) : stream_(stream), port_(port) {}
 
-  /// Only queues. A channel repeats a request that does not fit.
+  /// Only queues, unless the same request waits. A channel repeats one that does not fit.
   void on_request(std::string_view bytes, std::string_view reply);
   store_step work(const store_turn& turn);
   int64_t next_due_ms() const;
@@ -35,11 +36,19 @@ private:
     std::string reply;
 
     size_t bytes() const {
-      return sizeof *this + what.filter.size() + what.from.size() + reply.size();
+      return 2 * (sizeof *this + reply.size()) + what.filter.size() + what.from.size();
     }
   };
 
+  using request_line = std::deque<waiting_request>;
+
+  /// Whether its search ends within a few steps. Reads no message.
+  bool is_cheap(const page_request& asked, step_budget& budget) const;
+
   // Each returns the message that it needs from the disk.
+  std::optional<stream_seq> serve_new(const store_turn& turn, step_budget& budget);
+  std::optional<stream_seq> serve_first(request_line& line, const store_turn& turn,
+                                        step_budget& budget);
   std::optional<stream_seq> serve(waiting_request& request, const store_turn& turn,
                                   step_budget& budget);
   std::optional<stream_seq> follow(step_budget& budget);
@@ -47,7 +56,8 @@ private:
 
   jetstream::stream_core& stream_;
   store_port& port_;
-  std::deque<waiting_request> requests_;
+  request_line new_, costly_; // each has its own budget in a turn, so neither starves the other
+  std::set<std::pair<std::string, uint64_t>> waiting_; // reply and number of those in both lines
   size_t waiting_bytes_ = 0;
   stream_seq next_{1};                                   // to be followed
   std::vector<std::pair<int64_t, stream_seq>> removals_; // a heap; the earliest first

@@ -1,26 +1,13 @@
 #include "actors/mqtt/retained/retained_memory.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include "protocol/mqtt/message_headers.hpp"
-#include "protocol/subject/subject.hpp"
+#include "protocol/subject/level_skipper.hpp"
+#include "protocol/subject/literal_prefix.hpp"
 
 namespace troupe::mqtt {
-
-namespace {
-
-/// What all subjects that match begin with.
-std::string_view literal_front_of(std::string_view filter) {
-  for (size_t at = 0; at < filter.size();) {
-    const size_t end = std::min(filter.find(token_separator, at), filter.size());
-    const std::string_view token = filter.substr(at, end - at);
-    if (token == any_token || token == any_tail) return filter.substr(0, at);
-    at = end + 1;
-  }
-  return filter;
-}
-
-} // namespace
 
 retained_memory::table::iterator retained_memory::erase(table::iterator at) {
   bytes_ -= cost_of({at->first, at->second.headers, at->second.body});
@@ -44,14 +31,19 @@ bool retained_memory::put(const message_parts& one) {
 
 std::string retained_memory::fill(page_writer& page, const page_request& asked,
                                   int64_t unix_ms) const {
-  const std::string_view front = literal_front_of(asked.filter);
+  const std::string_view front = literal_prefix(asked.filter);
   const bool is_literal = front.size() == asked.filter.size();
   auto at = records_.lower_bound(std::max<std::string_view>(front, asked.from));
-  for (size_t looks = 0; at != records_.end() && at->first.starts_with(front); ++at, ++looks) {
-    if (page.is_full() || looks == page_writer::most_looks) return at->first;
-    if (matches_filter(at->first, asked.filter))
+  level_skipper skipper{asked.filter};
+  for (size_t looks = 0; at != records_.end() && at->first.starts_with(front);) {
+    if (page.is_full() || looks >= page_writer::most_looks) return at->first;
+    const level_skipper::verdict found = skipper.look_at(at->first);
+    if (found == level_skipper::verdict::match)
       page.add({at->first, at->second.headers, at->second.body}, unix_ms);
     if (is_literal) break;
+    const bool seeks = found == level_skipper::verdict::seek;
+    at = seeks ? records_.lower_bound(skipper.target()) : std::next(at);
+    looks += seeks ? level_skipper::steps_of_seek : 1;
   }
   return {};
 }

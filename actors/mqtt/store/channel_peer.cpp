@@ -1,6 +1,7 @@
 #include "actors/mqtt/store/channel_peer.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::mqtt {
 
@@ -17,6 +18,7 @@ bool channel_peer::welcome(uint64_t greeting, uint32_t part_bytes, level_number 
     batches_ = sent_bytes_ = heard_ = 0;
     is_greeted_ = true;
     has_spoken_ = false;
+    told_marks_.reset();
   }
   if (greeting == greeting_ && is_greeted_ && !has_spoken_)
     send(parcel_kind::welcome, 0,
@@ -44,12 +46,22 @@ void channel_peer::confirm(uint64_t number) {
                 std::ranges::upper_bound(refused, number, {}, &refused_op::number));
 }
 
+[[gnu::flatten]] static void put_answer(field_writer& batch, const store_answer& what) {
+  batch(what);
+}
+
 void channel_peer::answer(const store_answer& what) {
   if (!is_greeted_) return;
   const bool is_part_of_delivery =
       std::holds_alternative<delivery_answer>(what) || std::holds_alternative<message_parts>(what);
   if (!is_part_of_delivery) begin_delivery();
-  batch_(what);
+  put_answer(batch_, what);
+}
+
+void channel_peer::tell(dealing_terms terms) {
+  if (has_spoken_ && level() >= mqtt_records.since
+      && std::exchange(told_marks_, terms.obeys_marks) != terms.obeys_marks)
+    answer(terms);
 }
 
 void channel_peer::begin_delivery() {

@@ -26,7 +26,9 @@ public:
   virtual void retain(const message_parts& record, stream_seq will) = 0;
   /// Whether the limits of stream, account and disk let this record in.
   virtual bool has_room(std::string_view record) = 0;
-  /// The category is one of a few constants.
+  /// True only if that channel has ended for certain.
+  virtual bool is_gone(channel_id) { return false; }
+  /// The category is one of a few constants. What differs from case to case follows "; last ".
   virtual void report(std::string_view category, std::string text) = 0;
 
 protected:
@@ -42,6 +44,9 @@ public:
 
   channel_id id() const { return record.id; }
   bool is_greeted() const { return is_greeted_; }
+  /// After a change of the leader, if it is alive.
+  bool is_about_to_greet() const { return !is_greeted_ && silent_s < 2 && !is_lost; }
+  level_number level() const { return batch_.level(); }
   uint64_t greeting() const { return greeting_; }
   /// Answers a hello. False: it repeats one that was answered.
   bool welcome(uint64_t greeting, uint32_t part_bytes, level_number level);
@@ -55,6 +60,8 @@ public:
 
   /// Does nothing unless it is greeted.
   void answer(const store_answer& what);
+  /// Answers only what is new to it.
+  void tell(dealing_terms terms);
   /// Call it before each pair of message and delivery, which have to be in one batch.
   void begin_delivery();
   /// Its place among the messages of this batch, if it is there.
@@ -90,6 +97,7 @@ private:
   field_writer batch_;
   std::unique_ptr<std::array<sent_message, remembered_messages>> sent_;
   uint32_t part_bytes_ = 0;
+  std::optional<bool> told_marks_;
   bool is_greeted_ = false, has_spoken_ = false;
 };
 

@@ -4,18 +4,48 @@
 #include <functional>
 
 #include "protocol/invariant.hpp"
+#include "protocol/mqtt/message_headers.hpp"
 #include "protocol/mqtt/topic.hpp"
 
 namespace troupe::mqtt {
 
+namespace {
+
+constexpr uint64_t offset_unit_bytes = 32;
+
+/// With the head of its record.
+uint32_t offset_units_of(const pooled_message& message) {
+  return static_cast<uint32_t>(message.bytes / offset_unit_bytes + 2);
+}
+
+} // namespace
+
+void filter_list::add(const pooled_message& message, uint32_t readers) {
+  entries.push({message.key, readers, end_offset_});
+  end_offset_ += offset_units_of(message);
+}
+
+uint64_t filter_list::bytes_of(std::span<listed_message> run) {
+  const std::span<listed_message> behind = entries.from(run.back().key + 1);
+  return offset_unit_bytes * ((behind.empty() ? end_offset_ : behind[0].offset) - run[0].offset);
+}
+
+const listed_message& filter_list::entry_at(std::span<listed_message> run, uint64_t bytes) {
+  return *std::prev(std::ranges::upper_bound(run, bytes, {}, [&](const listed_message& one) {
+    return offset_unit_bytes * (one.offset - run[0].offset);
+  }));
+}
+
 message_pool::message_pool(record_log& log, uint64_t hash_seed)
     : log_(log), index_(0, {.cache = true, .has_peers = false, .hash_seed = hash_seed}) {}
 
-filter_list& message_pool::join(const std::string& subject) {
-  const auto [at, is_new] = lists_.try_emplace(subject);
+filter_list& message_pool::join(const std::string& subject, std::string_view queue) {
+  const auto [at, is_new] =
+      lists_.try_emplace(queue.empty() ? subject : subject + ' ' + live_mark_of(queue));
   filter_list& list = at->second;
   if (is_new) {
-    list.subject_ = at->first;
+    list.name_ = at->first;
+    list.is_shared_ = !queue.empty();
     list.indexed_ = index_.subscribe(&list, subject, {}, {});
     invariant(list.indexed_ != nullptr);
     if (const std::string_view parent = parent_of(subject); !parent.empty())
@@ -25,18 +55,28 @@ filter_list& message_pool::join(const std::string& subject) {
   return list;
 }
 
-void message_pool::leave(filter_list& list, stream_seq from) {
+void message_pool::stop(filter_list& list) {
   --list.readers_;
   ++list.leavers_;
-  leavers_.push_back({&list, value(from), value(log_.last())});
 }
 
-std::span<filter_list* const> message_pool::match(std::string_view subject) {
+void message_pool::leave(filter_list& list, stream_seq from, stream_seq last) {
+  if (last == stream_seq{}) stop(list);
+  leavers_.push_back({&list, value(from), value(last == stream_seq{} ? log_.last() : last)});
+}
+
+std::span<filter_list* const> message_pool::match(std::string_view subject,
+                                                  std::string_view live_groups) {
   matched_.clear();
   if (lists_.empty()) return {};
   for (const routing::subscription* sub : index_.match(subject).plain) {
     auto& list = static_cast<filter_list&>(*sub->owner);
-    if (list.readers_ > 0 && !(subject.starts_with('$') && hides_dollar_topics(list.subject_)))
+    const size_t blank = list.is_shared_ ? list.name_.rfind(' ') : list.name_.size();
+    const bool is_named =
+        list.is_shared_ && live_groups.find(list.name_.substr(blank + 1)) != std::string_view::npos;
+    if (is_named != live_groups.starts_with(only_for_groups)) continue;
+    if (list.readers_ > 0
+        && !(subject.starts_with('$') && hides_dollar_topics(list.name_.substr(0, blank))))
       matched_.push_back(&list);
   }
   return matched_;
@@ -46,8 +86,9 @@ void message_pool::add(pooled_message message, std::span<filter_list* const> lis
   message.count += static_cast<uint32_t>(lists.size());
   invariant(message.count > 0);
   messages_.push(message);
+  added_bytes_ += offset_unit_bytes * offset_units_of(message);
   for (filter_list* list : lists) {
-    list->entries.push({message.key, list->readers_});
+    list->add(message, list->readers_);
     if (!std::exchange(list->has_grown_, true)) grown_.push_back(list);
   }
 }
@@ -114,7 +155,7 @@ void message_pool::pass_for_leavers(step_budget& budget) {
     if (list.has_grown_) std::erase(grown_, &list);
     index_.unsubscribe(list.indexed_);
     if (list.indexed_parent_) index_.unsubscribe(list.indexed_parent_);
-    lists_.erase(std::string(list.subject_));
+    lists_.erase(std::string(list.name_));
   }
 }
 
@@ -127,13 +168,19 @@ void message_pool::expire(int64_t now_ms, step_budget& budget) {
 }
 
 /// An absent reader would keep the entries of expired messages for good.
-void message_pool::sweep_lists() {
-  dropped_ = 0;
+bool message_pool::sweep_lists() {
+  if (std::exchange(dropped_, 0) == 0) return false;
   for (auto& [subject, list] : lists_) {
-    for (listed_message& entry : list.entries.all())
-      if (entry.count != 0 && !find(stream_seq{entry.key})) list.entries.end(entry);
+    for (listed_message& entry : list.entries.all()) {
+      if (entry.count == 0) continue;
+      entry.offset = list.end_offset_;
+      if (const pooled_message* message = find(stream_seq{entry.key}))
+        list.end_offset_ += offset_units_of(*message);
+      else list.entries.end(entry);
+    }
     list.entries.compact();
   }
+  return true;
 }
 
 void message_pool::remove_records(size_t at_most) {

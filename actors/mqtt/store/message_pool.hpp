@@ -25,6 +25,7 @@ namespace troupe::mqtt {
 using jetstream::step_budget;
 
 struct list_reader;
+struct subscribed_filter;
 
 struct pooled_message {
   uint64_t key = 0; // its sequence
@@ -37,15 +38,27 @@ struct pooled_message {
 struct listed_message {
   uint64_t key = 0; // its sequence
   uint32_t count = 0;
+  uint32_t offset = 0; // the size of those before it in its list; wraps
 };
 
 class filter_list final : public routing::subscriber {
 public:
+  struct awake_reader {
+    list_reader* reader = nullptr;
+    subscribed_filter* filter = nullptr; // of a session
+  };
+
+  void add(const pooled_message& message, uint32_t readers);
+  /// About what a run of its entries takes in the stream.
+  uint64_t bytes_of(std::span<listed_message> run);
+  /// The entry at so many of those bytes.
+  static const listed_message& entry_at(std::span<listed_message> run, uint64_t bytes);
+
   sequence_list<listed_message> entries;
   /// The readers that a new message wakes.
-  std::map<reader_number, list_reader*> awake;
-  /// While the store loads: the first sequence that each reader needs.
-  std::vector<stream_seq> starts;
+  std::map<reader_number, awake_reader> awake;
+  /// While the store loads: the first sequence that each reader needs, and the last of some.
+  std::vector<stream_seq> starts, ends;
 
 private:
   friend class message_pool;
@@ -55,10 +68,10 @@ private:
   void expired(routing::subscription&) override {}
   client_id id() const override { return {}; }
 
-  std::string_view subject_;
+  std::string_view name_; // the subject; of a shared subscription then a blank and its live mark
   routing::subscription *indexed_ = nullptr, *indexed_parent_ = nullptr;
-  uint32_t readers_ = 0, leavers_ = 0;
-  bool has_grown_ = false, is_untidy_ = false;
+  uint32_t readers_ = 0, leavers_ = 0, end_offset_ = 0;
+  bool is_shared_ = false, has_grown_ = false, is_untidy_ = false;
 };
 
 class message_pool {
@@ -66,12 +79,14 @@ public:
   message_pool(record_log& log, uint64_t hash_seed);
 
   /// `subject` is a valid filter.
-  filter_list& join(const std::string& subject);
+  filter_list& join(const std::string& subject, std::string_view queue = {});
+  /// A reader wants no new messages. It leaves later, with the stream's present end as `last`.
+  void stop(filter_list& list);
   /// A reader leaves that has passed the messages before `from`. `work` passes the others.
-  void leave(filter_list& list, stream_seq from);
+  void leave(filter_list& list, stream_seq from, stream_seq last = {});
 
   /// The lists that have readers. Valid until the next call.
-  std::span<filter_list* const> match(std::string_view subject);
+  std::span<filter_list* const> match(std::string_view subject, std::string_view live_groups);
   /// `message.count` is the number of holds besides these lists. Sequences rise.
   void add(pooled_message message, std::span<filter_list* const> lists);
   void expire_at(stream_seq seq, int64_t unix_ms);
@@ -97,9 +112,12 @@ public:
   /// Invalidates pointers to messages and entries. True if there is more to do.
   bool work(int64_t now_ms, step_budget& budget);
   int64_t next_expiry_ms() const { return expiries_.empty() ? INT64_MAX : expiries_.front().first; }
+  /// Takes dropped messages out of the lists. O(entries); false if there were none.
+  bool sweep_lists();
   bool has_removals() const { return !due_.empty(); }
   void remove_records(size_t at_most);
   size_t size() const { return messages_.size(); }
+  uint64_t added_bytes() const { return added_bytes_; }
 
 private:
   struct leaver {
@@ -110,7 +128,6 @@ private:
   void end(pooled_message& message);
   void pass_for_leavers(step_budget& budget);
   void expire(int64_t now_ms, step_budget& budget);
-  void sweep_lists();
 
   record_log& log_;
   routing::shard_core index_;
@@ -120,6 +137,7 @@ private:
   std::deque<leaver> leavers_;
   std::vector<std::pair<int64_t, stream_seq>> expiries_; // a heap; the earliest first
   std::deque<std::pair<stream_seq, record_kind>> due_;   // for removal
+  uint64_t added_bytes_ = 0;
   size_t dropped_ = 0; // holds of dropped messages since the last sweep
 };
 

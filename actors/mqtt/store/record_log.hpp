@@ -22,7 +22,7 @@ public:
   template <class T>
   field_writer& encode(const T& record) {
     writer_.clear();
-    writer_(record_version, record);
+    writer_(version_of_record<T>, record);
     return writer_;
   }
   std::string_view encoded() const { return writer_.view(); }
@@ -61,7 +61,7 @@ template <class T>
 bool read_record(field_reader& in, T& out) {
   uint8_t version = 0;
   in(version, out);
-  return in.is_ok() && version == record_version;
+  return in.is_ok() && version == version_of_record<T>;
 }
 
 } // namespace troupe::mqtt

@@ -29,8 +29,13 @@ uint64_t next_serial(stored_session& session) {
 bool session_feed::run(step_budget& budget) {
   budget_ = &budget;
   s_.messages.take_grown([this](const filter_list& list) {
-    for (const auto& [number, reader] : list.awake)
-      s_.wake(*reader);
+    for (const auto& [number, one] : list.awake) {
+      s_.wake(*one.reader);
+      if (!one.filter || one.filter->is_in_heap) continue;
+      auto& session = static_cast<stored_session&>(*one.reader);
+      if (const auto queued = one.filter->queued(session.progress.cursor); !queued.empty())
+        session.heap.push(*one.filter, queued[0].key);
+    }
   });
   while (!s_.ready.empty() && budget) {
     const reader_number number = s_.ready.front();
@@ -74,7 +79,9 @@ session_feed::halt session_feed::feed(stored_session& session) {
   session.flights.tidy();
   if (const halt why = repeat_flights(session); why != halt::none) return why;
   if (const halt why = send_own(session); why != halt::none) return why;
-  return session.feed.level == feed_level::all ? send_listed(session) : halt::idle;
+  if (session.feed.level != feed_level::all) return halt::idle;
+  const halt why = session.withheld ? send_withheld(session) : halt::none;
+  return why == halt::none ? send_listed(session) : why;
 }
 
 std::pair<session_feed::halt, std::optional<uint32_t>> session_feed::place(channel_peer& to,
@@ -168,59 +175,84 @@ session_feed::halt session_feed::send_own(stored_session& session) {
   return halt::none;
 }
 
+session_feed::halt session_feed::send_withheld(stored_session& session) {
+  for (auto& all = session.withheld->all;;) {
+    auto oldest = all.end();
+    for (auto at = all.begin(); at != all.end(); ++at)
+      if (!session.is_among(at->first)
+          && (oldest == all.end() || at->second.begin()->first < oldest->second.begin()->first))
+        oldest = at;
+    if (oldest == all.end()) return halt::none;
+    if (!has_free_window(session)) return halt::idle;
+    if (const halt why = check(session); why != halt::none) return why;
+    const auto& [seq, entry] = *oldest->second.begin();
+    if (const halt why = send(session, seq, entry.qos, nullptr); why != halt::none) return why;
+    s_.release_withheld(session, oldest);
+  }
+}
+
 session_feed::halt session_feed::send_listed(stored_session& session) {
   if (!has_free_window(session)) return halt::idle;
-  heads_.clear();
-  bool has_groups = false;
-  for (const session_filter& filter : session.record.filters) {
-    has_groups |= filter.group != nullptr;
-    if (filter.group) s_.wake(*filter.group);
-    if (!filter.list) continue;
-    const auto rest =
-        filter.list->entries.from(value(std::max(filter.first, session.progress.cursor + 1)));
-    if (!rest.empty()) heads_.push_back({rest, &filter});
-  }
-  budget_->spend(session.record.filters.size() / 16);
+  for (shared_group* group : session.groups)
+    s_.wake(*group);
+  budget_->spend(session.groups.size() / 16);
   // Its groups pass over it while the window of its channel is full, so it has to wake them then.
-  if (has_groups && session.peer->is_congested()) return halt::window;
-  while (!heads_.empty() && has_free_window(session)) {
-    if (const halt why = check(session); why != halt::none) return why;
-    budget_->spend(heads_.size() / 16);
+  if (!session.groups.empty() && session.peer->is_congested()) return halt::window;
+  while (!session.heap.empty()) {
+    heads_.clear();
+    for (const uint64_t key = session.heap.first();
+         !session.heap.empty() && session.heap.first() == key;) {
+      subscribed_filter& filter = session.heap.pop();
+      heads_.push_back({filter.queued(session.progress.cursor), &filter});
+    }
+    const halt why = send_heads(session);
+    for (const list_head& head : heads_) {
+      if (!head.rest.empty()) session.heap.push(*head.filter, head.rest[0].key);
+      else if (head.filter->is_draining()) s_.erase(session, *head.filter);
+    }
+    if (why != halt::none) return why;
+  }
+  return halt::idle;
+}
+
+session_feed::halt session_feed::send_heads(stored_session& session) {
+  for (;;) {
     uint64_t key = UINT64_MAX;
     for (const list_head& head : heads_)
-      key = std::min(key, head.rest[0].key);
+      key = std::min(key, head.key());
+    if (key >= session.heap.first()) return halt::none;
+    if (!has_free_window(session)) return halt::idle;
+    if (const halt why = check(session); why != halt::none) return why;
+    budget_->spend(heads_.size() / 16);
     const pooled_message* const message = s_.messages.find(stream_seq{key});
     uint8_t qos = 0;
     for (const list_head& head : heads_) {
-      const subscription_options& options = head.filter->what.options;
-      if (message && head.rest[0].key == key
-          && !(options.no_local && message->origin == session.number))
+      const subscription_options& options = head.filter->options;
+      if (message && head.key() == key && !(options.no_local && message->origin == session.number))
         qos = std::max(qos, options.qos);
     }
     if (qos == 0) s_.write_progress_later(session);
     else if (const halt why = send(session, stream_seq{key}, qos, nullptr); why != halt::none)
       return why;
     session.progress.cursor = stream_seq{key};
-    std::erase_if(heads_, [&](list_head& head) {
-      if (head.rest[0].key != key) return false;
+    for (list_head& head : heads_) {
+      if (head.key() != key) continue;
       s_.messages.pass(*head.filter->list, head.rest[0]);
       head.rest = head.rest.subspan(1);
-      return head.rest.empty();
-    });
+    }
   }
-  return halt::idle;
 }
 
 // -- shared subscriptions
 
-stored_session* session_feed::next_member(shared_group& group) {
+stored_session* session_feed::next_member(shared_group& group, const rights_set* denied) {
   auto at = group.online.upper_bound(group.last_dealt);
   for (size_t tried = 0; tried < group.online.size(); ++tried, ++at) {
     if (at == group.online.end()) at = group.online.begin();
     stored_session& member = *at->second;
-    if (tried % 16 == 15) budget_->spend();
+    if (tried % 16 == 15 && !denied) budget_->spend();
     if (member.feed.level != feed_level::all || member.repeats_from != 0 || !member.own.empty()
-        || !has_free_window(member))
+        || !has_free_window(member) || (denied && member.is_among(*denied)))
       continue;
     if (!member.peer->is_congested()) return &member;
     s_.wake(member);
@@ -228,7 +260,26 @@ stored_session* session_feed::next_member(shared_group& group) {
   return nullptr;
 }
 
+session_feed::halt session_feed::deal_withheld(shared_group& group) {
+  for (auto at = group.withheld->all.begin(); at != group.withheld->all.end();) {
+    stored_session* const member = next_member(group, &at->first);
+    if (!member) {
+      ++at;
+      continue;
+    }
+    if (const halt why = check(*member); why != halt::none) return why;
+    const stream_seq seq = at->second.begin()->first;
+    if (const halt why = send(*member, seq, 1, &group); why != halt::none) return why;
+    group.last_dealt = member->number;
+    if (s_.messages.find(seq)) group.denials_in_flight[seq] = at->first;
+    s_.release_withheld(group, at->second.size() == 1 ? at++ : at);
+  }
+  return halt::none;
+}
+
 session_feed::halt session_feed::deal(shared_group& group) {
+  if (group.withheld)
+    if (const halt why = deal_withheld(group); why != halt::none) return why;
   group_record& record = group.record;
   for (;;) {
     const bool is_returned = !record.returned.empty();

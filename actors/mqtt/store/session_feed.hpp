@@ -30,15 +30,20 @@ private:
   enum class halt : uint8_t { none, idle, slice_over, disk, window };
   struct list_head {
     std::span<listed_message> rest;
-    const session_filter* filter = nullptr;
+    subscribed_filter* filter = nullptr;
+    uint64_t key() const { return rest.empty() ? UINT64_MAX : rest[0].key; }
   };
 
   halt feed(stored_session& session);
   halt repeat_flights(stored_session& session);
   halt send_own(stored_session& session);
+  halt send_withheld(stored_session& session);
   halt send_listed(stored_session& session);
+  /// The messages of `heads_` below the first of the other filters.
+  halt send_heads(stored_session& session);
+  halt deal_withheld(shared_group& group);
   halt deal(shared_group& group);
-  stored_session* next_member(shared_group& group);
+  stored_session* next_member(shared_group& group, const rights_set* denied = nullptr);
   /// Whether the next message may go.
   halt check(const stored_session& session);
   /// Puts the message into the channel's batch. Nothing with `halt::none`: it is gone.

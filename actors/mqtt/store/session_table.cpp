@@ -5,6 +5,8 @@
 #include <string>
 #include <type_traits>
 
+#include "actors/mqtt/store/denied_messages.hpp"
+#include "actors/mqtt/store/filter_changes.hpp"
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/line_word.hpp"
 #include "protocol/mqtt/message_headers.hpp"
@@ -16,6 +18,13 @@ namespace troupe::mqtt {
 namespace {
 
 constexpr size_t longest_stored_subject = 65'000;
+/// Such a session ends with its connection, and only the store can keep its will in order.
+constexpr size_t small_session_bytes = 2048;
+
+void set_expiry(stored_session& session, uint32_t seconds) {
+  if (!session.rights.has_guest || seconds > session.record.expiry_s)
+    session.record.expiry_s = seconds;
+}
 
 } // namespace
 
@@ -46,7 +55,7 @@ reason session_table::apply(channel_peer& from, const operation& op, int64_t sen
           constexpr int64_t year_ms = int64_t{365} * 24 * 3600 * 1000;
           const auto age_ms = static_cast<int64_t>(static_cast<uint64_t>(sent_ms)
                                                    - static_cast<uint64_t>(one.since_ms));
-          if (session) confirm_attach(*session, one.feed);
+          if (session) answer(from, one, session->record.came_ms, reason::session_taken_over);
           else attach(from, one, std::clamp<int64_t>(age_ms, 0, year_ms));
           return reason::success;
         } else if constexpr (std::is_same_v<Op, publish_op>) {
@@ -58,30 +67,10 @@ reason session_table::apply(channel_peer& from, const operation& op, int64_t sen
       op);
 }
 
-bool session_table::has_room(std::string_view what) {
-  if (s_.port.has_room(s_.log.encoded())) return true;
-  s_.port.report("full", "the session store is at a limit of its stream, its account or the disk, "
-                         "and refuses "
-                             + std::string(what));
-  return false;
-}
-
 // -- messages
 
-reason session_table::take_message(const message_parts& message, reader_number origin,
-                                   bool has_limit) {
-  if (!is_sound(message)) return reason::unspecified_error;
-  const std::span<filter_list* const> lists = s_.messages.match(message.subject);
-  if (lists.empty()) return reason::success;
-  const uint8_t qos = std::max<uint8_t>(flags_of(message.headers).qos, 1);
-  s_.log.encode(message_record{origin, qos, false, message});
-  if (has_limit && !has_room("messages")) return reason::quota_exceeded;
-  const stream_seq seq = s_.log.append(record_kind::message);
-  s_.messages.add({value(seq), origin, 0, static_cast<uint32_t>(message.bytes()), qos}, lists);
-  if (!is_plain_block(message.headers))
-    if (const auto expires = expiry_of(message.headers)) s_.messages.expire_at(seq, *expires);
-  ++s_.changes;
-  return reason::success;
+reason session_table::take_message(const message_parts& message, reader_number origin) {
+  return is_sound(message) ? s_.add_message(message, origin, true) : reason::unspecified_error;
 }
 
 reason session_table::on(stored_session* session, const publish_op& op) {
@@ -108,6 +97,7 @@ reason session_table::on(stored_session& session, const release_op& op) {
 reason session_table::on(stored_session& session, const ack_op& op) {
   flight* const one = session.flights.find(op.serial);
   if (!one) return reason::success;
+  if (op.denied) return decline(s_, session, *one, *op.denied);
   if (op.is_receipt) {
     s_.release_flight(session, *one);
     s_.write_progress(session);
@@ -122,7 +112,7 @@ reason session_table::on(stored_session& session, const ack_op& op) {
 reason session_table::on(stored_session& session, const keep_op& op) {
   if (!is_sound(op.message) || op.qos == 0 || op.qos > 2) return reason::unspecified_error;
   s_.log.encode(message_record{session.number, op.qos, op.retain, op.message});
-  if (!has_room("messages")) return reason::quota_exceeded;
+  if (!s_.has_room("messages")) return reason::quota_exceeded;
   const uint64_t key = value(s_.log.append(record_kind::own_message));
   s_.messages.add({key, 0, 1, static_cast<uint32_t>(op.message.bytes()), op.qos, op.retain, true},
                   {});
@@ -134,8 +124,10 @@ reason session_table::on(stored_session& session, const keep_op& op) {
 
 reason session_table::on(stored_session& session, const feed_op& op) {
   session.feed = op.feed;
+  note_rights(s_, session, op.feed);
   if (op.repeats) {
     session.repeats_from = 1;
+    session.serial_at_login = std::min(session.serial_at_login, session.progress.last_serial);
     s_.set_online(session, true);
     if (session.successor) session.peer->answer(eviction{session.record.member});
   }
@@ -144,35 +136,7 @@ reason session_table::on(stored_session& session, const feed_op& op) {
 }
 
 reason session_table::on(stored_session& session, const filter_op& op) {
-  if (!is_sound(op.filter)) return reason::topic_filter_invalid;
-  std::vector<session_filter>& all = session.record.filters;
-  auto found = std::ranges::find_if(all, [&](const session_filter& one) {
-    return one.what.subject == op.filter.subject && one.what.queue == op.filter.queue;
-  });
-  if (found == all.end()) {
-    if (op.removes) return reason::success;
-    s_.log.encode(op.filter);
-    size_t bytes = op.filter.subject.size() + op.filter.queue.size();
-    for (const session_filter& one : all)
-      bytes += one.what.subject.size() + one.what.queue.size();
-    if (all.size() >= most_filters || bytes > most_filter_bytes) {
-      s_.port.report("filters",
-                     "a session is refused more than 4096 subscriptions, or 256 KiB of them");
-      return reason::quota_exceeded;
-    }
-    if (!has_room("subscriptions")) return reason::quota_exceeded;
-  } else if (!op.removes && (found->what.options.qos == 0) == (op.filter.options.qos == 0)) {
-    if (std::exchange(found->what.options, op.filter.options) != op.filter.options)
-      s_.write_record(session);
-    return reason::success;
-  } else {
-    s_.leave(session, *found);
-    all.erase(found);
-  }
-  if (!op.removes) s_.join(session, all.emplace_back(session_filter{op.filter, s_.log.last() + 1}));
-  s_.write_record(session);
-  s_.wake(session);
-  return reason::success;
+  return is_sound(op.filter) ? change_filter(s_, session, op) : reason::topic_filter_invalid;
 }
 
 // -- coming
@@ -184,15 +148,27 @@ stored_session* session_table::find(std::string_view client_id) {
 
 /// A request that has waited for the store must not undo a later CONNECT. Ages need no common
 /// clock, and the members of a channel are numbered in their order.
-bool session_table::is_outdated(const stored_session& session, channel_id from, const attach_op& op,
+bool session_table::is_outdated(const stored_session* session, channel_id from, const attach_op& op,
                                 int64_t age_ms) const {
   const auto is_later = [&](channel_id channel, member_id member, int64_t since_ms) {
     if (channel == from && member != member_id{}) return member > op.member;
-    return age_ms > takeover_patience_ms && since_ms > s_.now_ms - age_ms;
+    const int64_t lead_ms = since_ms - (s_.now_ms - age_ms);
+    if (op.kind == attach_kind::comes_late) return lead_ms > -takeover_patience_ms;
+    return age_ms > takeover_patience_ms && lead_ms > 0;
   };
-  const session_record& record = session.record;
-  const session_successor* const next = session.successor.get();
-  return op.kind == attach_kind::comes_late
+  if (const auto held = held_.find(op.client_id);
+      held != held_.end()
+      && is_later(held->second.channel, held->second.member, held->second.since_ms))
+    return true;
+  if (!session) {
+    const ended_sessions::holder* const last = ended_.find(op);
+    return last && op.kind != attach_kind::comes_late
+           && is_later(last->channel, last->member, last->came_ms - takeover_patience_ms);
+  }
+  const session_record& record = session->record;
+  const session_successor* const next = session->successor.get();
+  return (op.kind == attach_kind::comes_late
+          && (record.expiry_s > 0 || s_.peers.at(from).level() < mqtt_records.since))
          || is_later(record.channel, record.member, record.came_ms)
          || (next && is_later(next->channel, next->request.member, next->since_ms));
 }
@@ -203,11 +179,12 @@ void session_table::attach(channel_peer& from, const attach_op& op, int64_t age_
     return from.answer(attach_answer{op.member, reason::unspecified_error});
   const int64_t since_ms = s_.now_ms - age_ms;
   stored_session* const session = find(op.client_id);
-  if (session && is_outdated(*session, from.id(), op, age_ms))
+  if (session && op.is_bound && op.user != session->record.user)
+    return from.answer(attach_answer{op.member, reason::not_authorized});
+  if (is_outdated(session, from.id(), op, age_ms))
     return from.answer(attach_answer{op.member, reason::session_taken_over});
-  // After a change of the leader, the holder's channel may be about to greet.
   if (!session || !session->peer
-      || !(session->peer->is_greeted() || (session->peer->silent_s < 2 && !session->peer->is_lost)))
+      || !(session->peer->is_greeted() || session->peer->is_about_to_greet()))
     return admit(from, op, since_ms);
   int64_t until_ms = s_.now_ms + takeover_patience_ms;
   if (const std::unique_ptr<session_successor> before = std::move(session->successor)) {
@@ -244,39 +221,63 @@ void session_table::admit(channel_peer& from, const attach_op& op, int64_t since
   if (session && op.kind != attach_kind::resumes) end(*std::exchange(session, nullptr));
   const bool was_present = session != nullptr;
   if (!session) {
-    if (!op.creates) return from.answer(attach_answer{op.member});
+    if (!op.creates) return answer(from, op, since_ms, reason::success);
     s_.log.encode(op);
-    if (!has_room("sessions")) return from.answer(attach_answer{op.member, reason::quota_exceeded});
+    const bool is_free =
+        op.expiry_s == 0 && op.will && s_.log.encoded().size() <= small_session_bytes;
+    if (!is_free && !s_.has_room("sessions"))
+      return answer(from, op, since_ms, reason::quota_exceeded);
     session = &s_.add_session({.number = s_.last_number + 1, .client_id = op.client_id});
   }
   session_record& record = session->record;
-  record.user = op.user;
   record.channel = from.id();
   record.member = op.member;
   record.was_present = was_present;
   record.came_ms = since_ms;
-  record.expiry_s = op.expiry_s;
   record.will = op.will;
+  note_login(s_, *session, op);
+  set_expiry(*session, op.expiry_s);
   session->peer = &from;
   from.members.emplace(op.member, session);
   s_.write_record(*session);
   schedule(*session);
-  confirm_attach(*session, op.feed);
+  answer(from, op, since_ms, reason::session_taken_over);
+}
+
+void session_table::answer(const channel_peer& to, const attach_op& op, int64_t since_ms,
+                           reason without_session) {
+  const held_answer what{to.id(), to.greeting(), op.member, op.feed, since_ms, without_session};
+  if (!wills_.has_will_of(op.client_id)) return send_answer(what);
+  held_answer before = std::exchange(held_[op.client_id], what);
+  before.code = reason::session_taken_over;
+  if (before.member != member_id{} && (before.channel != to.id() || before.member != op.member))
+    send_answer(before);
+}
+
+/// After a new greeting its channel asks again.
+void session_table::send_answer(const held_answer& what) {
+  const auto found = s_.peers.find(what.channel);
+  if (found == s_.peers.end()) return;
+  channel_peer& peer = found->second;
+  if (!peer.is_greeted() || peer.greeting() != what.greeting) return;
+  const auto member = peer.members.find(what.member);
+  if (member == peer.members.end()) peer.answer(attach_answer{what.member, what.code});
+  else confirm_attach(*member->second, what.feed);
 }
 
 void session_table::confirm_attach(stored_session& session, const feed_terms& feed) {
-  attach_answer answer{session.record.member, reason::success, true, session.record.was_present};
-  for (const session_filter& filter : session.record.filters)
-    answer.filters.push_back(filter.what);
-  answer.unreleased = session.progress.unreleased;
-  session.peer->answer(std::move(answer));
+  attach_answer kept{session.record.member, reason::success, true, session.record.was_present};
+  for (const auto& [key, filter] : session.filters)
+    if (!filter.is_draining()) kept.filters.push_back(filter.stored());
+  kept.unreleased = session.progress.unreleased;
+  session.peer->answer(std::move(kept));
   on(session, feed_op{session.record.member, feed, true});
 }
 
 // -- going
 
 reason session_table::on(stored_session& session, const detach_op& op) {
-  session.record.expiry_s = op.expiry_s.value_or(session.record.expiry_s);
+  if (op.expiry_s) set_expiry(session, *op.expiry_s);
   detach(session, op.keeps_will);
   return reason::success;
 }
@@ -287,6 +288,7 @@ void session_table::detach(stored_session& session, bool keeps_will) {
   s_.set_online(session, false);
   if (channel_peer* peer = std::exchange(session.peer, nullptr)) peer->members.erase(record.member);
   take_back_shared(session);
+  if (record.expiry_s == 0) ended_.add(record);
   record.member = {};
   record.left_ms = s_.now_ms;
   if (!keeps_will) record.will.reset();
@@ -306,6 +308,7 @@ void session_table::take_back_shared(stored_session& session) {
   for (flight& one : session.flights.all()) {
     const auto group = one.count != 0 ? s_.groups.find(one.group) : s_.groups.end();
     if (group == s_.groups.end()) continue;
+    group->second.denials_in_flight.erase(one.seq);
     group->second.record.returned.push_back(std::exchange(one.seq, {})); // with its hold
     s_.end_flight(session, one);
     changed.insert(one.group);
@@ -336,9 +339,7 @@ void session_table::send_will(stored_session& session) {
   stored_will will = *std::exchange(session.record.will, std::nullopt);
   if (!is_sound_will({will.subject, will.headers, will.body})) return;
   if (will.expiry_s) add_expiry(will.headers, s_.now_ms + int64_t{*will.expiry_s} * 1000);
-  const message_parts message{will.subject, will.headers, will.body};
-  if (flags_of(will.headers).qos > 0) take_message(message, session.number, false);
-  wills_.publish(message, session.record);
+  wills_.publish({will.subject, will.headers, will.body}, session.record);
 }
 
 // -- time
@@ -369,7 +370,9 @@ void session_table::limit_absence(uint32_t seconds, bool may_expire) {
     schedule(session);
 }
 
-void session_table::advance(step_budget& budget) {
+void session_table::advance(stream_seq committed, step_budget& budget) {
+  for (const std::string& client_id : wills_.advance(committed, budget))
+    if (const auto held = held_.extract(client_id)) send_answer(held.mapped());
   constexpr size_t weight = 8;
   for (; next_due_ms() <= s_.now_ms && budget; budget.spend(weight)) {
     stored_session& session = s_.sessions.at(due_.begin()->second);

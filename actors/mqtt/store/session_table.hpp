@@ -2,18 +2,19 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 
+#include "actors/mqtt/store/ended_sessions.hpp"
 #include "actors/mqtt/store/will_outbox.hpp"
 
 namespace troupe::mqtt {
 
 class session_table {
 public:
-  /// A session's record is written whole at each change.
-  static constexpr size_t most_filters = 4096, most_filter_bytes = size_t{256} * 1024;
   /// For the holder of a session that another connection wants: its DISCONNECT and its last
   /// acknowledgements may be on their way.
   static constexpr int64_t takeover_patience_ms = 500;
@@ -23,7 +24,7 @@ public:
   /// `sent_ms`: see `parcel_head`.
   reason apply(channel_peer& from, const operation& op, int64_t sent_ms);
   /// Stores a message with QoS 1 or 2 if a subscription wants it.
-  reason take_message(const message_parts& message, reader_number origin, bool has_limit = true);
+  reason take_message(const message_parts& message, reader_number origin);
   /// Its holder has gone. The session may end with that.
   void detach(stored_session& session, bool keeps_will);
   /// Of an absent client.
@@ -40,9 +41,19 @@ public:
   /// Call it when one of its times may have changed.
   void schedule(stored_session& session);
   int64_t next_due_ms() const { return due_.empty() ? INT64_MAX : due_.begin()->first; }
-  void advance(step_budget& budget);
+  void advance(stream_seq committed, step_budget& budget);
 
 private:
+  /// The answer to a request, while the will of the connection before is being published.
+  struct held_answer {
+    channel_id channel{};
+    uint64_t greeting = 0;
+    member_id member{};
+    feed_terms feed;
+    int64_t since_ms = 0;
+    reason code = reason::success; // unless it has a session
+  };
+
   reason on(stored_session* session, const publish_op& op);
   reason on(stored_session& session, const ack_op& op);
   reason on(stored_session& session, const release_op& op);
@@ -52,19 +63,22 @@ private:
   reason on(stored_session& session, const feed_op& op);
 
   stored_session* find(std::string_view client_id);
-  bool is_outdated(const stored_session& session, channel_id from, const attach_op& op,
+  bool is_outdated(const stored_session* session, channel_id from, const attach_op& op,
                    int64_t age_ms) const;
   void attach(channel_peer& from, const attach_op& op, int64_t age_ms);
   void admit(channel_peer& from, const attach_op& op, int64_t since_ms);
   void admit(const session_successor& next);
+  void answer(const channel_peer& to, const attach_op& op, int64_t since_ms,
+              reason without_session);
+  void send_answer(const held_answer& what);
   void confirm_attach(stored_session& session, const feed_terms& feed);
   void take_back_shared(stored_session& session);
   void send_will(stored_session& session);
-  /// Whether the encoded record fits; reports a refusal.
-  bool has_room(std::string_view what);
 
   store_state& s_;
   will_outbox wills_{s_};
+  ended_sessions ended_;
+  std::map<std::string, held_answer> held_; // by client id
   std::set<std::pair<int64_t, reader_number>> due_;
   uint32_t longest_absence_s_ = never_expires;
   bool may_expire_ = true;

@@ -73,6 +73,10 @@ void store_core::take_copy(const input& in) {
   const auto channel = channel_in(in.reply);
   auto message = decode_fields<message_parts>(in.bytes);
   if (!message || (channel && s_.peers.contains(*channel))) return;
+  // Of a client or another account: no live member here has had this copy.
+  std::string unmarked;
+  if (!channel && !live_groups_of(message->headers).empty())
+    message->headers = unmarked = without_live_groups(message->headers);
   if (message->headers.empty()) message->headers = plain_block(1);
   const reason code = table_.take_message(*message, 0);
   // Servers wait for the PubAck of their own domain.
@@ -133,6 +137,7 @@ void store_core::take_operations(channel_peer& peer, parcel in, step_budget& bud
   outcomes& done = peer.record.done;
   peer.silent_s = 0;
   peer.on_head(in.head);
+  if (obeys_marks_) peer.tell({*obeys_marks_}); // before the answers that let its clients publish
   if (!peer.is_congested()) feed_.on_room(peer);
   std::string joined;
   joining_bytes_ -= peer.joiner.bytes();
@@ -177,7 +182,8 @@ void store_core::count_silence() {
   tick_ms_ = s_.now_ms + store_tick_ms;
   for (auto& [id, peer] : s_.peers) {
     if (++peer.silent_s > 1) peer.rest();
-    if (peer.silent_s > longest_silence_s) give_up(peer);
+    const bool is_only_loaded = peer.greeting() == 0 && peer.silent_s > 1;
+    if (peer.silent_s > longest_silence_s || (is_only_loaded && s_.port.is_gone(id))) give_up(peer);
   }
 }
 
@@ -200,6 +206,8 @@ store_step store_core::work(const store_turn& turn) {
   s_.now_ms = turn.unix_ns / jetstream::millisecond_ns;
   s_.log.set_time(turn.unix_ns);
   max_payload_ = turn.max_payload;
+  s_.has_later_records = turn.level >= mqtt_records.since;
+  s_.share_bytes = turn.share_bytes;
   if (loader_) {
     if (turn.is_reading) return {};
     step_budget loading;
@@ -211,16 +219,16 @@ store_step store_core::work(const store_turn& turn) {
     for (const auto& [id, peer] : s_.peers)
       tell(parcel_kind::greet_again, id, 0);
   }
-  if (s_.next_write_ms() <= s_.now_ms) table_.wills().forget(turn.committed);
-  step_budget for_time, for_inputs, for_feed, for_pool;
+  step_budget for_time, for_inputs, for_feed, for_pool, for_shares;
   table_.limit_absence(turn.longest_absence_s, turn.may_expire);
-  table_.advance(for_time);
-  table_.wills().repeat(for_time);
+  table_.advance(turn.committed, for_time);
+  bool has_more = shares_.advance(for_shares);
   take_inputs(for_inputs);
   count_silence();
   detach_lost(for_time);
   if (!turn.is_reading) feed_.on_read();
-  bool has_more = turn.takes_deliveries && feed_.run(for_feed);
+  has_more |= shares_.is_due();
+  has_more |= turn.takes_deliveries && feed_.run(for_feed);
   has_more |= s_.messages.work(turn.may_expire ? s_.now_ms : INT64_MIN, for_pool);
   end_turn();
   has_more |= s_.write_all(false);
@@ -229,7 +237,9 @@ store_step store_core::work(const store_turn& turn) {
 }
 
 void store_core::end_turn() {
+  obeys_marks_ = s_.obeys_live_groups();
   for (auto& [id, peer] : s_.peers) {
+    if (obeys_marks_) peer.tell({*obeys_marks_});
     peer.send_answers();
     if (!std::exchange(peer.has_changed, false)) continue;
     s_.log.encode(peer.record);
@@ -239,8 +249,7 @@ void store_core::end_turn() {
 
 void store_core::flush(stream_seq committed) {
   if (loader_) return;
-  table_.wills().forget(committed);
-  table_.wills().mark_routed(committed);
+  table_.wills().flush(committed);
   s_.write_all(true);
 }
 
@@ -249,7 +258,7 @@ int64_t store_core::next_due_ms() const {
   const int64_t expiry_ms = table_.may_expire() ? s_.messages.next_expiry_ms() : INT64_MAX;
   return std::min({s_.next_write_ms(), table_.next_due_ms(), table_.wills().next_due_ms(),
                    expiry_ms == INT64_MAX ? expiry_ms : expiry_ms + 1,
-                   s_.peers.empty() ? INT64_MAX : tick_ms_});
+                   s_.peers.empty() ? INT64_MAX : tick_ms_, shares_.next_due_ms()});
 }
 
 } // namespace troupe::mqtt

@@ -11,17 +11,15 @@ namespace {
 
 /// A message counts for each subscription that has it.
 uint64_t backlog_of(const stored_session& session) {
-  uint64_t queued = session.own.size();
-  for (const session_filter& filter : session.record.filters) {
-    if (filter.list)
-      queued +=
-          filter.list->entries.from(value(std::max(filter.first, session.progress.cursor + 1)))
-              .size();
-    if (const shared_group* group = filter.group)
-      queued += group->record.returned.size()
-                + group->list->entries.from(value(group->record.cursor) + 1).size();
-  }
+  uint64_t queued = session.own.size() + (session.withheld ? session.withheld->count : 0);
+  for (const auto& [key, filter] : session.filters)
+    queued += filter.group ? filter.group->queued() : filter.queued(session.progress.cursor).size();
   return queued;
+}
+
+uint64_t subscriptions_of(const stored_session& session) {
+  return static_cast<uint64_t>(std::ranges::count_if(
+      session.filters, [](const auto& one) { return !one.second.is_draining(); }));
 }
 
 } // namespace
@@ -56,7 +54,7 @@ inquiry_answer inquire(store_state& state, session_table& table, const inquiry& 
     bytes += line_bytes + one.record.client_id.size() + one.record.user.size();
     if (bytes > most_bytes) break;
     answer.sessions.push_back(
-        {one.record.client_id, one.record.user, one.is_online, one.record.filters.size(),
+        {one.record.client_id, one.record.user, one.is_online, subscriptions_of(one),
          at->first - one.flights.size(), one.flights.size(),
          one.peer ? std::nullopt : std::optional(one.record.left_ms), table.expires_ms(one)});
   }

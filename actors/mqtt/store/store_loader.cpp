@@ -20,6 +20,10 @@ bool store_loader::advance(step_budget& budget) {
       if (!budget) return false;
       link(s_.sessions.at(sessions_[done_++]));
     }
+    for (; !filters_.empty(); filters_.pop_front(), budget.spend(2)) {
+      if (!budget) return false;
+      link(filters_.front().first, filters_.front().second);
+    }
     end_linking();
     phase_ = phase::matching;
   }
@@ -28,8 +32,16 @@ bool store_loader::advance(step_budget& budget) {
       if (!budget) return false;
       match(messages_.front());
     }
-    for (filter_list* list : std::exchange(lists_, {}))
+    for (; !withheld_.empty(); withheld_.pop_front(), budget.spend()) {
+      if (!budget) return false;
+      link(std::move(withheld_.front().first), withheld_.front().second);
+    }
+    for (filter_list* list : std::exchange(lists_, {})) {
       std::vector<stream_seq>().swap(list->starts);
+      std::vector<stream_seq>().swap(list->ends);
+    }
+    for (filter_list* list : drained_)
+      s_.messages.stop(*list);
     phase_ = phase::resuming;
     done_ = 0;
   }
@@ -38,7 +50,7 @@ bool store_loader::advance(step_budget& budget) {
     resume(sessions_[done_++]);
   }
   for (auto at = s_.groups.begin(); at != s_.groups.end();)
-    if (shared_group& group = (at++)->second; group.members == 0) s_.erase(group);
+    if (shared_group& group = (at++)->second; group.members.empty()) s_.erase(group);
   if (damaged_ > 0)
     s_.port.report("damaged", std::to_string(damaged_)
                                   + " records of the session store are damaged, and left out");
@@ -60,7 +72,8 @@ bool store_loader::read_some(step_budget& budget) {
     }
     budget.spend(record);
     next_ = next.sequence + 1;
-    if (record && !record->body.empty() && static_cast<uint8_t>(record->body[0]) > record_version)
+    if (record && !record->body.empty()
+        && static_cast<uint8_t>(record->body[0]) > later_record_version)
       throw std::runtime_error("a newer release has written its MQTT sessions: run that one");
     if (record && take(*record)) continue;
     ++damaged_;
@@ -83,6 +96,10 @@ bool store_loader::take(const storage::message_view& record) {
     return take_progress(record.sequence, in);
   case record_kind::group:
     return take_group(record.sequence, in);
+  case record_kind::filter:
+    return take_filter(record.sequence, in);
+  case record_kind::withheld:
+    return take_withheld(record.sequence, in);
   case record_kind::channel: {
     channel_record found;
     if (!read_record(in, found) || s_.peers.contains(found.id)) return false;
@@ -100,21 +117,25 @@ bool store_loader::take_message(const storage::message_view& record, field_reade
   if (!read_record(in, found) || !is_sound(found.message) || found.qos == 0 || found.qos > 2)
     return false;
   const auto kind = static_cast<record_kind>(record.subject[0]);
+  s_.last_number = std::max(s_.last_number, found.session);
   if (kind == record_kind::will) {
     std::string_view client_id;
     in(client_id);
+    will_progress progress{static_cast<uint64_t>(record.time) + value(record.sequence)};
+    if (!in.rest().empty()) in(progress);
     if (!in.is_ok() || !is_sound_will(found.message)) return false;
-    table_.wills().resume(record.sequence, found.message, client_id, found.retain);
+    table_.wills().resume(record.sequence, found, client_id, progress);
     return true;
   }
   const bool is_own = kind == record_kind::own_message;
   const bool may_expire = !is_own && !is_plain_block(found.message.headers);
-  s_.last_number = std::max(s_.last_number, found.session);
   messages_.push_back(
       {{value(record.sequence), found.session, 0, static_cast<uint32_t>(found.message.bytes()),
         found.qos, found.retain, is_own},
        may_expire ? expiry_of(found.message.headers) : std::nullopt,
-       std::string(is_own ? std::string_view() : found.message.subject)});
+       std::string(is_own ? std::string_view() : found.message.subject),
+       std::string(in.rest().empty() ? std::string_view()
+                                     : live_groups_of(found.message.headers))});
   return true;
 }
 
@@ -127,7 +148,9 @@ bool store_loader::take_session(stream_seq seq, field_reader& in) {
       || s_.by_client_id.contains(found.client_id) || !std::ranges::all_of(found.filters, is_valid))
     return false;
   sessions_.push_back(found.number);
-  s_.add_session(std::move(found)).record_at = seq;
+  stored_session& session = s_.add_session(std::move(found));
+  session.record_at = seq;
+  if (!in.rest().empty()) in(session.rights);
   return true;
 }
 
@@ -150,6 +173,28 @@ bool store_loader::take_progress(stream_seq seq, field_reader& in) {
   const reader_number number = found.head.number;
   s_.last_number = std::max(s_.last_number, number);
   return progress_.emplace(number, std::move(found)).second;
+}
+
+bool store_loader::take_filter(stream_seq seq, field_reader& in) {
+  filter_record found;
+  const stored_filter& what = found.filter.what;
+  if (!read_record(in, found) || !is_sound(what) || found.last >= seq
+      || (found.last != stream_seq{} && (what.options.qos == 0 || !what.queue.empty())))
+    return false;
+  s_.last_number = std::max(s_.last_number, found.session);
+  filters_.emplace_back(std::move(found), seq);
+  return true;
+}
+
+bool store_loader::take_withheld(stream_seq seq, field_reader& in) {
+  withheld_record found;
+  if (!read_record(in, found) || found.qos == 0 || found.qos > 2
+      || !std::ranges::is_sorted(found.denied))
+    return false;
+  s_.last_number = std::max(s_.last_number, found.reader);
+  ++holds_[found.message];
+  withheld_.emplace_back(std::move(found), seq);
+  return true;
 }
 
 bool store_loader::take_group(stream_seq seq, field_reader& in) {
@@ -177,14 +222,37 @@ void store_loader::link(stored_session& session) {
   }
   for (const flight& one : session.flights.all())
     ++holds_[one.seq];
-  for (session_filter& filter : session.record.filters) {
-    s_.join(session, filter);
-    if (filter.list) add_start(*filter.list, std::max(filter.first, session.progress.cursor + 1));
-  }
+  for (session_filter& filter : std::exchange(session.record.filters, {}))
+    link(filter_record{session.number, std::move(filter)}, {});
   const auto peer = s_.peers.find(session.record.channel);
   if (session.record.member != member_id{} && peer != s_.peers.end()
       && peer->second.members.emplace(session.record.member, &session).second)
     session.peer = &peer->second;
+}
+
+void store_loader::link(const filter_record& found, stream_seq record_at) {
+  stored_session* const session = s_.find(found.session);
+  subscribed_filter* const filter =
+      session ? s_.add_filter(*session, found.filter, found.last) : nullptr;
+  if (!filter) return s_.messages.discard(record_at, record_kind::filter);
+  filter->record_at = record_at;
+  const stream_seq next = filter->next(session->progress.cursor);
+  if (filter->is_draining()) {
+    drained_.push_back(filter->list);
+    if (next > found.last) return;
+    filter->list->ends.push_back(found.last);
+  }
+  if (filter->list) add_start(*filter->list, next);
+}
+
+void store_loader::link(withheld_record found, stream_seq record_at) {
+  const stream_seq message = found.message;
+  list_reader* reader = s_.find(found.reader);
+  if (const auto group = s_.groups.find(found.reader); group != s_.groups.end())
+    reader = &group->second;
+  if (reader) s_.withhold(*reader, std::move(found), record_at);
+  else s_.messages.discard(record_at, record_kind::withheld);
+  s_.messages.release(message); // the hold that has kept it so far
 }
 
 void store_loader::end_linking() {
@@ -195,8 +263,10 @@ void store_loader::end_linking() {
     for (const stream_seq seq : group.record.returned)
       ++holds_[seq];
   }
-  for (filter_list* list : lists_)
+  for (filter_list* list : lists_) {
     std::ranges::sort(list->starts);
+    std::ranges::sort(list->ends);
+  }
 }
 
 void store_loader::match(found_message& message) {
@@ -210,10 +280,11 @@ void store_loader::match(found_message& message) {
       ++what.count;
     }
   } else {
-    for (filter_list* list : s_.messages.match(message.subject)) {
-      const auto readers = std::ranges::upper_bound(list->starts, seq) - list->starts.begin();
+    for (filter_list* list : s_.messages.match(message.subject, message.live_groups)) {
+      const auto readers = (std::ranges::upper_bound(list->starts, seq) - list->starts.begin())
+                           - (std::ranges::lower_bound(list->ends, seq) - list->ends.begin());
       if (readers == 0) continue;
-      list->entries.push({what.key, static_cast<uint32_t>(readers)});
+      list->add(what, static_cast<uint32_t>(readers));
       ++what.count;
     }
   }

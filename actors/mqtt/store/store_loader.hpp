@@ -30,7 +30,7 @@ private:
   struct found_message {
     pooled_message what;
     std::optional<int64_t> expires_ms;
-    std::string subject;
+    std::string subject, live_groups;
   };
   struct found_progress {
     progress_head head;
@@ -44,9 +44,13 @@ private:
   bool take_message(const storage::message_view& record, field_reader& in);
   bool take_session(stream_seq seq, field_reader& in);
   bool take_progress(stream_seq seq, field_reader& in);
+  bool take_filter(stream_seq seq, field_reader& in);
+  bool take_withheld(stream_seq seq, field_reader& in);
   bool take_group(stream_seq seq, field_reader& in);
   void add_start(filter_list& list, stream_seq first);
   void link(stored_session& session);
+  void link(const filter_record& found, stream_seq record_at);
+  void link(withheld_record found, stream_seq record_at);
   void end_linking();
   void match(found_message& message);
   void resume(reader_number number);
@@ -59,10 +63,13 @@ private:
   std::optional<stream_seq> missing_;
   std::deque<found_message> messages_;
   std::map<reader_number, found_progress> progress_;
+  std::deque<std::pair<filter_record, stream_seq>> filters_;
+  std::deque<std::pair<withheld_record, stream_seq>> withheld_;
   std::vector<reader_number> sessions_;
   size_t done_ = 0; // of `sessions_`, in this phase
   std::unordered_map<stream_seq, uint32_t> holds_;
-  std::vector<filter_list*> lists_; // that have `starts`
+  std::vector<filter_list*> lists_;   // that have `starts`
+  std::vector<filter_list*> drained_; // once for each filter that only drains
   uint64_t damaged_ = 0;
 };
 

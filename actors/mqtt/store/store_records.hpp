@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "actors/mqtt/store/store_wire.hpp"
@@ -13,9 +14,10 @@
 
 namespace troupe::mqtt {
 
-inline constexpr uint8_t record_version = 1;
+/// The later one is that of `filter_record` and `withheld_record`, and needs `mqtt_records`.
+inline constexpr uint8_t record_version = 1, later_record_version = 2;
 
-/// The letter is the record's subject in the stream. So the stream's index has seven subjects, and
+/// The letter is the record's subject in the stream. So the stream's index has nine subjects, and
 /// a removal needs no read.
 enum class record_kind : char {
   message = 'm',
@@ -25,6 +27,8 @@ enum class record_kind : char {
   progress = 'p',
   group = 'g',
   channel = 'c',
+  filter = 'f',
+  withheld = 'h',
 };
 
 /// Of a session or a shared subscription; never 0.
@@ -38,17 +42,25 @@ struct message_record {
 };
 void fields(auto& io, message_record& x) { io(x.session, x.qos, x.retain, x.message); }
 
-class filter_list;
-struct shared_group;
+/// Follows the client id in the record of a will, unless release 0.1.0 wrote that.
+struct will_progress {
+  uint64_t id = 0;
+  bool is_queued = true; // for stored subscriptions
+};
+void fields(auto& io, will_progress& x) { io(x.id, x.is_queued); }
 
 struct session_filter {
   stored_filter what{};
   stream_seq first{}; // older messages are not for it
-  // Not stored. Neither is set for QoS 0.
-  filter_list* list = nullptr;
-  shared_group* group = nullptr;
 };
 void fields(auto& io, session_filter& x) { io(x.what, x.first); }
+
+struct filter_record {
+  reader_number session = 0;
+  session_filter filter{};
+  stream_seq last{}; // unless 0, one with QoS 0 has replaced it, and later messages are not for it
+};
+void fields(auto& io, filter_record& x) { io(x.session, x.filter, x.last); }
 
 struct session_record {
   reader_number number = 0;
@@ -65,6 +77,29 @@ void fields(auto& io, session_record& x) {
   io(x.number, x.client_id, x.user, x.channel, x.member, x.was_present, x.came_ms, x.left_ms,
      x.expiry_s, x.will, x.filters);
 }
+
+/// Follows a `session_record`, unless release 0.1.0 wrote that.
+struct session_rights {
+  std::optional<uint64_t> of_owner{};
+  stream_seq changed_at{}; // the messages up to here came under other ones
+  bool has_guest = false;  // its last login
+};
+void fields(auto& io, session_rights& x) { io(x.of_owner, x.changed_at, x.has_guest); }
+
+using rights_set = std::vector<uint64_t>; // sorted
+
+struct withheld_record {
+  reader_number reader = 0;
+  stream_seq message{};
+  uint8_t qos = 1;
+  rights_set denied{};
+};
+void fields(auto& io, withheld_record& x) { io(x.reader, x.message, x.qos, x.denied); }
+
+template <class T>
+inline constexpr uint8_t version_of_record =
+    std::is_same_v<T, filter_record> || std::is_same_v<T, withheld_record> ? later_record_version
+                                                                           : record_version;
 
 /// A delivery that the client has not finished.
 struct flight {

@@ -13,6 +13,7 @@
 
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/mqtt/decoder.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::mqtt {
 
@@ -49,6 +50,7 @@ struct stored_will {
   std::string subject{}, headers{}, body{};
   uint32_t delay_s = 0;
   std::optional<uint32_t> expiry_s{};
+  size_t bytes() const { return subject.size() + headers.size() + body.size(); }
 };
 void fields(auto& io, stored_will& x) { io(x.subject, x.headers, x.body, x.delay_s, x.expiry_s); }
 
@@ -59,8 +61,13 @@ struct feed_terms {
   uint16_t messages = 1; // in flight
   uint32_t bytes = 1;    // one message may exceed them
   feed_level level = feed_level::all;
+  std::optional<uint64_t> rights{}; // a hash of what its login may read
+  bool operator==(const feed_terms&) const = default;
 };
-void fields(auto& io, feed_terms& x) { io(x.messages, x.bytes, x.level); }
+void fields(auto& io, feed_terms& x) {
+  io(x.messages, x.bytes, x.level);
+  io.since(mqtt_records.since, x.rights);
+}
 
 // -- operations. Each has an outcome: `success`, unless a `refusal` names it.
 
@@ -72,13 +79,24 @@ struct publish_op {
 };
 void fields(auto& io, publish_op& x) { io(x.member, x.once, x.message); }
 
+/// The login may not read a delivery.
+struct denial {
+  uint64_t rights = 0;
+  bool is_subscribed = false; // a subscription that it may have matches
+};
+void fields(auto& io, denial& x) { io(x.rights, x.is_subscribed); }
+
 /// PUBACK or PUBCOMP, or with `is_receipt` PUBREC.
 struct ack_op {
   member_id member{};
   uint64_t serial = 0;
   bool is_receipt = false;
+  std::optional<denial> denied{};
 };
-void fields(auto& io, ack_op& x) { io(x.member, x.serial, x.is_receipt); }
+void fields(auto& io, ack_op& x) {
+  io(x.member, x.serial, x.is_receipt);
+  io.since(mqtt_records.since, x.denied);
+}
 
 /// PUBREL.
 struct release_op {
@@ -103,9 +121,11 @@ struct attach_op {
   int64_t since_ms = 0; // of the CONNECT, by the clock of `parcel_head::sent_ms`
   feed_terms feed{};
   std::optional<stored_will> will{};
+  bool is_bound = false; // it is refused the session of another user
 };
 void fields(auto& io, attach_op& x) {
   io(x.member, x.client_id, x.user, x.kind, x.creates, x.expiry_s, x.since_ms, x.feed, x.will);
+  io.since(mqtt_records.since, x.is_bound);
 }
 
 struct detach_op {
@@ -192,8 +212,14 @@ struct eviction {
 };
 void fields(auto& io, eviction& x) { io(x.member); }
 
+/// From level 2. Publishers add `Nmqtt-Live` only while the store obeys it.
+struct dealing_terms {
+  bool obeys_marks = false;
+};
+void fields(auto& io, dealing_terms& x) { io(x.obeys_marks); }
+
 using store_answer =
-    std::variant<delivery_answer, message_parts, outcomes, attach_answer, eviction>;
+    std::variant<delivery_answer, message_parts, outcomes, attach_answer, eviction, dealing_terms>;
 
 // -- greeting
 

@@ -1,88 +1,134 @@
 #include "actors/mqtt/store/will_outbox.hpp"
 
+#include <algorithm>
+
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/mqtt/retained_format.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe::mqtt {
 
-will_outbox::retained_will* will_outbox::enter(stream_seq seq, const message_parts& will,
-                                               std::string_view client_id, std::string_view user) {
-  if (!flags_of(will.headers).retain) {
-    s_.wills.push_back(seq);
-    return nullptr;
-  }
-  retained_will& one = unconfirmed_[seq];
-  one = {std::string(retained_prefix).append(will.subject),
-         retained_block(will.subject, will.headers, will.body.empty(), {{}, user}),
-         std::string(will.body), std::string(client_id), std::string(will.headers)};
-  return &one;
-}
-
 void will_outbox::publish(const message_parts& will, const session_record& of) {
-  s_.log.encode(message_record{.message = will})(of.client_id);
-  const stream_seq seq = s_.log.append(record_kind::will);
-  if (const retained_will* one = enter(seq, will, of.client_id, of.user)) {
-    s_.port.retain({one->subject, one->headers, one->body}, seq);
-    repeats_.emplace_back(s_.now_ms + repeat_ms, seq);
+  open_will one{std::string(will.subject),
+                std::string(will.headers),
+                std::string(will.body),
+                of.client_id,
+                of.user,
+                of.number,
+                {s_.life + value(s_.log.last()), false}};
+  // A leader of level 1 takes each will for queued.
+  if (!flags_of(will.headers).retain || !s_.has_later_records) enqueue(one);
+  write(one);
+  enter(std::move(one));
+}
+
+void will_outbox::resume(stream_seq seq, const message_record& will, std::string_view client_id,
+                         will_progress progress) {
+  enter({.subject = std::string(will.message.subject),
+         .headers = std::string(will.message.headers),
+         .body = std::string(will.message.body),
+         .client_id = std::string(client_id),
+         .origin = will.session,
+         .progress = progress,
+         .record_at = seq,
+         .is_routed = will.retain});
+}
+
+void will_outbox::enter(open_will one) {
+  one.awaits_stream = flags_of(one.headers).retain;
+  if (!one.awaits_stream) send_live(one);
+  client_ids_.insert(one.client_id);
+  uncommitted_.push_back(one.record_at);
+  open_.emplace(uncommitted_.back(), std::move(one));
+}
+
+void will_outbox::write(open_will& one) {
+  s_.log.encode(message_record{.session = one.origin, .message = one.parts()})(one.client_id,
+                                                                               one.progress);
+  s_.log.replace(one.record_at, record_kind::will);
+}
+
+void will_outbox::enqueue(open_will& one) {
+  if (!std::exchange(one.progress.is_queued, true) && flags_of(one.headers).qos > 0)
+    s_.add_message(one.parts(), one.origin, false);
+}
+
+void will_outbox::send_live(open_will& one) {
+  if (one.is_routed) return;
+  s_.port.send(one.subject, one.headers, one.body);
+  if (flags_of(one.headers).qos > 0)
+    s_.port.send(std::string(copy_prefix).append(one.subject), without_message_id(one.headers),
+                 one.body);
+}
+
+void will_outbox::retain(stream_seq number, step_budget& budget) {
+  const auto found = open_.find(number);
+  if (found == open_.end() || !found->second.awaits_stream) return;
+  open_will& one = found->second;
+  if (one.repeats == most_repeats) {
+    s_.port.report("retained", "a will is not retained, since $MQTT_rmsgs does not answer");
+    return route_retained(number);
   }
-  send_live(will);
+  if (one.repeats++ == patient_repeats) {
+    s_.port.report("retained", "a will and its client's return wait for the stream $MQTT_rmsgs");
+    enqueue(one);
+    write(one);
+    send_live(one);
+  }
+  budget.spend(one.body.size() / 1024);
+  std::string headers = retained_block(one.subject, one.headers, one.body.empty(), {{}, one.user});
+  add_will_id(headers, one.progress.id);
+  s_.port.retain({std::string(retained_prefix).append(one.subject), headers, one.body}, number);
+  repeats_.emplace_back(s_.now_ms + repeat_ms, number);
 }
 
-void will_outbox::resume(stream_seq seq, const message_parts& will, std::string_view client_id,
-                         bool is_routed) {
-  if (enter(seq, will, client_id, {})) repeats_.emplace_back(s_.now_ms, seq);
-  if (!is_routed) send_live(will);
+void will_outbox::route_retained(stream_seq number) {
+  const auto found = open_.find(number);
+  if (found == open_.end() || !found->second.awaits_stream || found->second.repeats == 0) return;
+  open_will& one = found->second;
+  one.awaits_stream = false;
+  enqueue(one);
+  write(one);
+  send_live(one);
+  uncommitted_.push_back(number);
 }
 
-void will_outbox::send_live(const message_parts& will) {
-  s_.port.send(will.subject, will.headers, will.body);
-  if (flags_of(will.headers).qos > 0)
-    s_.port.send(std::string(copy_prefix).append(will.subject), without_message_id(will.headers),
-                 will.body);
-}
-
-void will_outbox::on_retained(stream_seq seq) {
-  if (unconfirmed_.erase(seq) > 0) s_.wills.push_back(seq);
-}
-
-void will_outbox::repeat(step_budget& budget) {
-  for (; next_due_ms() <= s_.now_ms && budget; repeats_.pop_front(), budget.spend()) {
-    const stream_seq seq = repeats_.front().second;
-    const auto found = unconfirmed_.find(seq);
-    if (found == unconfirmed_.end()) continue;
-    retained_will& one = found->second;
-    // A client that is back may have retained a newer value.
-    const auto session = s_.by_client_id.find(one.client_id);
-    const bool is_back = session != s_.by_client_id.end() && session->second->peer;
-    if (one.repeats == most_repeats)
-      s_.port.report("retained", "a will is not retained, since $MQTT_rmsgs does not answer");
-    if (is_back || one.repeats++ == most_repeats) {
-      on_retained(seq);
+std::vector<std::string> will_outbox::advance(stream_seq committed, step_budget& budget) {
+  constexpr size_t weight = 4;
+  std::vector<std::string> free;
+  for (; !uncommitted_.empty() && budget; uncommitted_.pop_front(), budget.spend(weight)) {
+    const auto at = open_.find(uncommitted_.front());
+    open_will& one = at->second;
+    if (one.record_at > committed) break;
+    if (one.awaits_stream) {
+      retain(at->first, budget);
       continue;
     }
-    budget.spend(one.body.size() / 1024);
-    s_.port.retain({one.subject, one.headers, one.body}, seq);
-    repeats_.emplace_back(s_.now_ms + repeat_ms, seq);
+    s_.log.remove(one.record_at, record_kind::will);
+    client_ids_.erase(client_ids_.find(one.client_id));
+    if (!has_will_of(one.client_id)) free.push_back(std::move(one.client_id));
+    open_.erase(at);
   }
+  for (; !retained_.empty() && budget; retained_.pop_front(), budget.spend(weight))
+    route_retained(retained_.front());
+  for (; !repeats_.empty() && repeats_.front().first <= s_.now_ms && budget; budget.spend()) {
+    retain(repeats_.front().second, budget);
+    repeats_.pop_front();
+  }
+  has_more_ = !budget;
+  return free;
 }
 
-void will_outbox::mark_routed(stream_seq committed) {
-  for (const auto& [seq, one] : std::exchange(unconfirmed_, {})) {
-    if (seq > committed) continue;
-    const message_parts will{std::string_view(one.subject).substr(retained_prefix.size()),
-                             one.live_headers, one.body};
-    stream_seq record = seq;
-    s_.log.encode(message_record{.retain = true, .message = will})(one.client_id);
-    s_.log.replace(record, record_kind::will);
-  }
+void will_outbox::flush(stream_seq committed) {
+  for (const auto& [number, one] : open_)
+    if (!one.awaits_stream && one.record_at <= committed)
+      s_.log.remove(one.record_at, record_kind::will);
 }
 
-void will_outbox::forget(stream_seq committed) {
-  std::erase_if(s_.wills, [&](stream_seq seq) {
-    if (seq <= committed) s_.messages.discard(seq, record_kind::will);
-    return seq <= committed;
-  });
+int64_t will_outbox::next_due_ms() const {
+  if (has_more_ || !retained_.empty()) return s_.now_ms;
+  return std::min(repeats_.empty() ? INT64_MAX : repeats_.front().first,
+                  uncommitted_.empty() ? INT64_MAX : s_.now_ms + store_state::lazy_write_ms);
 }
 
 } // namespace troupe::mqtt

@@ -1,10 +1,16 @@
-// The wills that are being published. Each is a record until its output has left, and a retained
-// one until `$MQTT_rmsgs` has confirmed it, so a new leader publishes it again. Pure.
+// The wills that are being published. Each is a record until its output has left, so a new leader
+// publishes it again. Its client is not admitted before that record is gone. Pure.
+//
+// A retained will is committed first, so a deposed leader writes none. It is routed once
+// `$MQTT_rmsgs` has it, or a new subscriber could miss both copies. By its message id that stream
+// drops a repetition that comes behind the client's return.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,38 +23,49 @@ namespace troupe::mqtt {
 class will_outbox {
 public:
   static constexpr int64_t repeat_ms = 1000;
-  static constexpr unsigned most_repeats = 600;
+  /// Without an answer of `$MQTT_rmsgs`: then it is routed ahead; then it is given up.
+  static constexpr unsigned patient_repeats = 5, most_repeats = 600;
 
   explicit will_outbox(store_state& state) : s_(state) {}
 
   void publish(const message_parts& will, const session_record& of);
   /// Of a record that is loaded.
-  void resume(stream_seq seq, const message_parts& will, std::string_view client_id,
-              bool is_routed);
-  /// The stream has taken or refused it.
-  void on_retained(stream_seq seq);
-  void repeat(step_budget& budget);
-  /// Discards the records of those that have left with their commit.
-  void forget(stream_seq committed);
-  /// The store ends in order: its successor need only retain those that have left.
-  void mark_routed(stream_seq committed);
-  int64_t next_due_ms() const { return repeats_.empty() ? INT64_MAX : repeats_.front().first; }
+  void resume(stream_seq seq, const message_record& will, std::string_view client_id,
+              will_progress progress);
+  /// The stream has taken or refused it. Only queues.
+  void on_retained(stream_seq number) { retained_.push_back(number); }
+  bool has_will_of(std::string_view client_id) const { return client_ids_.contains(client_id); }
+
+  /// Returns the client ids whose last will has ended.
+  std::vector<std::string> advance(stream_seq committed, step_budget& budget);
+  /// The store ends in order: removes the records of those that have left.
+  void flush(stream_seq committed);
+  int64_t next_due_ms() const;
 
 private:
-  struct retained_will {
-    std::string subject, headers, body, client_id;
-    std::string live_headers;
+  struct open_will {
+    std::string subject, headers, body, client_id, user{};
+    reader_number origin = 0;
+    will_progress progress{};
+    stream_seq record_at{};
     unsigned repeats = 0;
+    bool awaits_stream = false, is_routed = false;
+    message_parts parts() const { return {subject, headers, body}; }
   };
 
-  /// Returns nullptr unless it is retained.
-  retained_will* enter(stream_seq seq, const message_parts& will, std::string_view client_id,
-                       std::string_view user);
-  void send_live(const message_parts& will);
+  void enter(open_will one);
+  void write(open_will& one);
+  void enqueue(open_will& one);
+  void send_live(open_will& one);
+  void retain(stream_seq number, step_budget& budget);
+  void route_retained(stream_seq number);
 
   store_state& s_;
-  std::map<stream_seq, retained_will> unconfirmed_;
+  std::map<stream_seq, open_will> open_; // by number: the first record that this leader had of it
+  std::multiset<std::string, std::less<>> client_ids_;
+  std::deque<stream_seq> uncommitted_, retained_;
   std::deque<std::pair<int64_t, stream_seq>> repeats_;
+  bool has_more_ = false;
 };
 
 } // namespace troupe::mqtt

@@ -113,7 +113,8 @@ public:
     for (size_t number = 0; number < connections.size(); ++number) {
       const connection_story& c = connections[number];
       const bool is_due = c.has_will && c.is_accepted && c.has_ended && !c.has_disconnected;
-      world_.expect(!is_due || c.wills > 0 || (c.has_crashed && c.is_unknown_to_store),
+      const bool may_lapse = c.is_unknown_to_store && (c.has_crashed || c.is_contested);
+      world_.expect(!is_due || c.wills > 0 || may_lapse,
                     "the will of connection " + std::to_string(number) + " is lost");
     }
   }

@@ -67,7 +67,12 @@ public:
     connections_.emplace(socket->number, std::make_unique<connection>(*this, socket));
   }
   bool wants(std::string_view subject) { return !node_.shard.match(subject).plain.empty(); }
-  void receive(const wire_message& m) { node_.deliver(m.view()); }
+  void receive(const wire_message& m) {
+    const auto in =
+        m.subject == subject_of(node_.channel.id()) ? read_parcel(m.body) : std::nullopt;
+    if (in && in->head.kind == parcel_kind::answers) heard_store_at_ = world_.time;
+    node_.deliver(m.view());
+  }
   /// The store may give the channel up, which learns that by `until`.
   void expect_to_be_given_up(nanos until) {
     given_up_until_ = until;
@@ -176,6 +181,7 @@ private:
     const bool is_store = why == closed_reason::session_store_failure;
     if (is_store && !story.is_accepted) world_.count(rare_path::refused_connect);
     else if (is_store && story.is_given_up) world_.count(rare_path::channel_given_up);
+    else if (is_store && world_.time - heard_store_at_ > 24s) world_.count(rare_path::let_go);
     else if (is_store) world_.expect(story.may_meet_full_store, what);
     else world_.expect(why == closed_reason::duplicate_client_id && story.is_contested, what);
   }
@@ -193,7 +199,7 @@ private:
   troupe::test::mqtt_node node_;
   std::map<size_t, std::unique_ptr<connection>> connections_;
   std::vector<size_t> accepted_;
-  nanos given_up_until_{};
+  nanos given_up_until_{}, heard_store_at_ = world_.time;
 };
 
 } // namespace troupe::mqtt::sim

@@ -12,7 +12,8 @@ from .mqtt import (
     DISCONNECT, PINGREQ, PINGRESP, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, SUBSCRIBE, MqttClient, ack_packet, mqtt_port, packet,
 )
 from .replica_case import ON, Caller, ReplicaCase
-from .server import is_troupe, server_binary, wait_until
+from .server import is_troupe, patience, server_binary, wait_until
+from .status_case import problems
 
 STORE, RETAINED = "$MQTT_store", "$MQTT_rmsgs"
 TAKEN_OVER = 0x8E
@@ -235,3 +236,50 @@ class MqttClusterCase(Devices, ReplicaCase):
             self.await_current(stream)
         leader = self.leader(STORE)
         return [leader, *self.others(leader)]
+
+
+@troupe_only
+class OnThreeNodes(MqttClusterCase):
+    """Clients connect `here` and `there`; `interrupt` kills the third node, the store's leader."""
+
+    def configured(self, options="", more=""):
+        return ON + block(f'js_api_timeout: "20s"\n{options}') + f"reactors: 2\n{more}\n"
+
+    def begin(self, options="", more=""):
+        self.enterContext(patience(30))
+        self.launch_nodes(self.configured(options, more))
+
+    def launch_nodes(self, config):
+        self.form(config)
+        self.keeper, self.here, self.there = self.with_store()
+
+    def reload(self, options="", more=""):
+        for node in self.others():
+            node.reload(self.configured(options, more))
+
+    def interrupt(self):
+        self.kill(self.keeper)
+        self.keeper = self.leader(STORE)
+
+    def shows(self, client_id, **fields):
+        await_session(self.keeper.server, client_id, **fields)
+
+    def warns(self, words):
+        """Waits for them in /statusz and in the log."""
+        server = self.keeper.server
+        wait_until(lambda: any(words in p["reason"] for p in problems(server, "mqtt_store")), words)
+        server.wait_log(words)
+
+
+class OnOneNode(OnThreeNodes):
+    """`interrupt` is a crash and a start."""
+
+    def launch_nodes(self, config):
+        (node,) = self.plan([config])
+        node.cluster = ""
+        node.start()
+        self.keeper = self.here = self.there = node
+
+    def interrupt(self):
+        self.keeper.kill()
+        self.keeper.start()

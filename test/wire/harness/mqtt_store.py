@@ -7,6 +7,7 @@ from urllib.parse import quote
 from .jetstream import Asker
 from .mqtt import DISCONNECT, NO_RETAINED, PUBACK, MqttCase, mqtt_config, packet, publish_packet, troupe_only
 from .server import Server, wait_until
+from .status_case import metric
 
 STORE, RETAINED = "$MQTT_store", "$MQTT_rmsgs"
 HOUR = ("session_expiry", 3600)
@@ -45,6 +46,14 @@ def numbers(count, start=0):
 
 def payloads(device, count):
     return [device.receive().payload for _ in range(count)]
+
+
+def troubles(server, cause):
+    """The counter has no sample before its first event."""
+    try:
+        return metric(server, "troupe_mqtt_store_troubles", cause=cause)
+    except ValueError:
+        return 0
 
 
 @troupe_only

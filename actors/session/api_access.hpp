@@ -1,0 +1,23 @@
+// MQTT clients reach the JetStream API only where an `allow` entry names it. A wildcard in front,
+// no list at all, and `allow_responses` do not.
+//
+// Thread: the shard's reactor. `rules` is nullptr for a user without permissions. Both functions
+// say yes to all that is no API, and leave the ordinary check of permissions to the caller.
+#pragma once
+
+#include <string_view>
+
+#include "actors/auth/permission_core.hpp"
+#include "actors/routing/shard_actor.hpp"
+
+namespace troupe {
+
+/// `subject` is mapped already. An entry names the API if it begins with `$JS.`, here or as service
+/// imports rename it: `js.>` does where `$JS.API.>` is imported as `js.>`.
+bool passes_api_publish_rule(routing::shard_actor& shard, const permission_set* rules,
+                             std::string_view subject);
+
+/// A filter that begins with a wildcard passes: in MQTT it matches no topic that begins with `$`.
+bool passes_api_subscribe_rule(const permission_set* rules, std::string_view filter);
+
+} // namespace troupe
