@@ -28,7 +28,7 @@ public:
   virtual bool has_room(std::string_view record) = 0;
   /// True only if that channel has ended for certain.
   virtual bool is_gone(channel_id) { return false; }
-  /// The category is one of a few constants. What differs from case to case follows "; last ".
+  /// The category is one of a few constants. The text names the latest case after "; last ".
   virtual void report(std::string_view category, std::string text) = 0;
 
 protected:
