@@ -6,6 +6,7 @@
 #include "actors/mqtt/channel/account_channel.hpp"
 #include "actors/mqtt/closing_codes.hpp"
 #include "actors/mqtt/packet_trace.hpp"
+#include "actors/mqtt/session_resume.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::mqtt {
@@ -40,6 +41,7 @@ struct mqtt_core::pending_connect {
   connect_packet packet;
   connect_options who;
   uint64_t moved = 0; // messages from nats-server's streams, at the last deadline
+  std::unique_ptr<session_resume> resume{};
 };
 
 mqtt_core::mqtt_core(session_port& port, workspace& space, const session_rules& rules)
@@ -182,6 +184,7 @@ mqtt_core::taken mqtt_core::deliver(const routing::subscription& sub, const rout
     if (!may_be_missed && comes_from_store(sub, m)) return {0, true};
     terms.qos = may_be_missed ? 0 : 1; // its session cannot remember a live delivery
   }
+  if (phase_ != phase::connected) return {};
   const size_t bytes = deliveries_.deliver(m, terms, now);
   return {bytes, bytes > 0};
 }
@@ -326,14 +329,26 @@ void mqtt_core::on_attached(attach_outcome outcome) {
   }
   context_.is_durable = outcome.is_kept && !is_clean;
   publishes_.resume(std::move(outcome.unreleased));
-  for (const stored_filter& filter : outcome.filters)
-    if (!subscriptions_.restore(filter))
-      context_.port.note_loss(loss::subscription, filter.subject);
-  const nanos now = context_.port.now();
-  accept(outcome, now);
-  for (const packet_id id : outcome.released)
-    deliveries_.release_foreign(id, now);
+  pending_->resume = std::make_unique<session_resume>(std::move(outcome));
+  phase_ = phase::resuming;
+  resume(context_.port.now());
   context_.port.wake(!is_parsing_);
+}
+
+void mqtt_core::resume(nanos now) {
+  std::unique_ptr<session_resume> state = std::move(pending_->resume);
+  const bool is_whole = state->restore_slice(subscriptions_, context_.port);
+  if (is_closed_) return;
+  if (!is_whole) {
+    pending_->resume = std::move(state);
+    phase_ends_ = now + nanos(1); // in a later turn
+    return;
+  }
+  accept(state->outcome(), now);
+  for (const packet_id id : state->outcome().released)
+    deliveries_.release_foreign(id, now);
+  for (const stored_delivery& what : state->held())
+    on_stored(what);
 }
 
 void mqtt_core::accept(const attach_outcome& outcome, nanos now) {
@@ -364,6 +379,7 @@ void mqtt_core::accept(const attach_outcome& outcome, nanos now) {
 // -- the channel
 
 void mqtt_core::on_stored(const stored_delivery& what) {
+  if (!is_closed_ && phase_ == phase::resuming) return pending_->resume->hold(what);
   if (is_closed_ || phase_ != phase::connected) return;
   if (!deliveries_.deliver_stored(what, subscriptions_, context_.port.now()))
     end("The session store has gone back to an earlier state",
@@ -451,6 +467,7 @@ void mqtt_core::on_deadline(nanos now, bool is_excused) {
   if (phase_ == phase::pausing) return take_id(phase_ends_ - takeover_pause, now);
   if (phase_ == phase::taking_over) return attach(now);
   if (phase_ == phase::attaching) return on_attach_deadline(now);
+  if (phase_ == phase::resuming) return resume(now);
   port.log_debug("No CONNECT in time");
   end({}, closed_reason::authentication_timeout);
 }

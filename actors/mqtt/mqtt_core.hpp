@@ -93,6 +93,7 @@ private:
     pausing,
     taking_over,
     attaching,
+    resuming,
     connected
   };
   struct pending_connect;
@@ -123,6 +124,7 @@ private:
   void take_id(std::optional<nanos> first_asked_at, nanos now);
   void attach(nanos now);
   void accept(const attach_outcome& outcome, nanos now);
+  void resume(nanos now);
   void on_attach_deadline(nanos now);
   void read_retained(const std::vector<std::string>& subjects);
   void advance_retained(nanos now);

@@ -4,6 +4,7 @@
 #include <random>
 #include <set>
 
+#include "actors/mqtt/session_resume.hpp"
 #include "protocol/subject/subject.hpp"
 #include "test/actors/fixtures/mqtt_session.hpp"
 #include "test/catch.hpp"
@@ -264,4 +265,27 @@ TEST_CASE("mqtt core: beyond 64 wildcards each subscription gets its copy", "[mq
     s.offer("1.x", 0);
     REQUIRE(s.sent.size() == (n < subscription_set::most_merged_wildcards ? 1 : 2));
   }
+}
+
+TEST_CASE("mqtt core: a resume has slices, and keeps the deliveries that come early", "[mqtt]") {
+  constexpr size_t slice = session_resume::filters_per_slice;
+  mqtt_session s;
+  const session_context context{s, s.account->node.space, {&s.settings, &s.options}};
+  subscription_set filters(context);
+  attach_outcome answer;
+  for (size_t n = 0; n < 2 * slice + 3; ++n)
+    answer.filters.push_back({"t." + std::to_string(n)});
+  session_resume resume(std::move(answer));
+  for (const size_t count : {size_t{3}, slice + 3, 2 * slice + 3}) {
+    CHECK(resume.restore_slice(filters, s) == (count > 2 * slice));
+    CHECK(filters.routed().size() == count);
+  }
+  filters.clear();
+
+  for (const uint64_t serial : {1U, 2U, 1U, 2U, 3U}) // a new leader repeats two
+    resume.hold({{.serial = serial, .is_repeat = true}, {"t.1", {}, std::to_string(serial)}});
+  std::string bodies;
+  for (const stored_delivery& one : resume.held())
+    bodies += one.message.body;
+  CHECK(bodies == "123");
 }

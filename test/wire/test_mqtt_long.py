@@ -49,3 +49,15 @@ class Subscriptions(OnOneNode):
         sender.publish("more", b"refused", 1)
         sender.publish("g/249999", b"end", 1)
         self.assertEqual(device.until(), [])
+
+    def test_a_large_resume_has_its_connack_first_and_loses_nothing(self):
+        self.begin()
+        device, sender = self.persistent(self.here, "large", False, 5), self.connected(self.here)
+        device.subscribe(*(f"g/{n}" for n in range(5000)), options=1 | NO_RETAINED)
+        device.leave()
+        waiting = [(f"g/{n}", b"waits", 1) for n in (4999, 0, 2500)]
+        for message in waiting:
+            sender.publish(*message)
+        device = self.persistent(self.here, "large", True, 5)
+        sender.publish("g/4999", b"end", 1)
+        self.assertEqual(brief(device.until()), waiting)
