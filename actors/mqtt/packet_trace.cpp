@@ -4,6 +4,7 @@
 
 #include "actors/session/protocol_trace.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/client/redact.hpp"
 
 namespace troupe::mqtt {
 
@@ -29,7 +30,7 @@ std::string connect_details(const frame& in) {
   std::string out = fmt::format("clientID={} version={} keepAlive={}s", quoted_front(p.client_id),
                                 p.level == version::v5 ? "5" : third, p.keep_alive_s);
   if (p.will) out += " will=" + quoted_front(p.will->topic);
-  if (!p.user.empty()) out += " username=" + quoted_front(p.user);
+  if (!p.user.empty()) out += " username=" + quoted_front(redact_jwts(p.user));
   return p.password.empty() ? out : out + " password=****";
 }
 

@@ -152,7 +152,20 @@ size_t login_length(std::string_view text) {
 
 } // namespace
 
-std::string redact_connect(std::string_view json, user_field user) { return redactor(json, user).run(); }
+std::string redact_connect(std::string_view json, user_field user) {
+  return redact_jwts(redactor(json, user).run());
+}
+
+std::string redact_jwts(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const size_t length = out.empty() || !is_word(out.back()) ? jwt_length(text) : 0;
+    const std::string_view part = text.substr(0, std::max<size_t>(length, 1));
+    out += std::count(part.begin(), part.end(), '.') >= 2 ? hidden : part;
+    text.remove_prefix(part.size());
+  }
+  return out;
+}
 
 std::string redact_message(std::string_view text) {
   std::string out;

@@ -29,6 +29,13 @@ TEST_CASE("Redacting knows secrets in odd spellings", "[protocol]") {
   }
 }
 
+TEST_CASE("Redacting a user name hides only JWTs", "[protocol]") {
+  CHECK(troupe::redact_jwts("Bearer eyJhbGciOi.eyJ-_.sig\n") == "Bearer [REDACTED]\n");
+  CHECK(redact_connect(R"({"user":"eyJhbGciOi.eyJ-_.sig"})") == R"({"user":"[REDACTED]"})");
+  for (const char* name : {"", "a.b.c", "eyJackson.smith", "KelseyJones.ops.eu", "spiffe://a@b"})
+    CHECK(troupe::redact_jwts(name) == name);
+}
+
 TEST_CASE("Redacting a message hides secrets by their form, wherever they stand", "[protocol]") {
   using troupe::redact_message;
   const std::string seed = "SUAMLK2ZNL35WSMW37E7UD4VZ7ELPKW7DHC3BWBSD2GCZ7IUQQXZIORRBU";
