@@ -1,7 +1,6 @@
 #include "protocol/jetstream/ack_subject.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 
 #include "protocol/decimal.hpp"
@@ -27,7 +26,7 @@ size_t count_dots(std::string_view text) {
     word ^= ones * static_cast<unsigned char>(token_separator);
     // The high bit of each byte that is zero now.
     const uint64_t zeros = ~(((word & low_bits) + low_bits) | word | low_bits);
-    dots += static_cast<size_t>(std::popcount(zeros));
+    dots += (zeros >> 7) * ones >> 56; // their sum; std::popcount is a call on plain x86-64
   }
   return dots + static_cast<size_t>(std::count(text.begin(), text.end(), token_separator));
 }
@@ -54,9 +53,7 @@ void append_number(std::string& out, uint64_t n) {
   out.append(digits, write_decimal(digits, n));
 }
 
-} // namespace
-
-std::optional<ack_subject> parse_ack_subject(std::string_view subject) {
+std::optional<ack_subject> take_ack_names(std::string_view& subject) {
   if (!subject.starts_with(ack_start)) return std::nullopt;
   const size_t tokens = count_dots(subject) + 1;
   const bool is_long = tokens >= long_tokens;
@@ -69,11 +66,23 @@ std::optional<ack_subject> parse_ack_subject(std::string_view subject) {
   }
   ack.stream = take_name(subject);
   ack.consumer = take_name(subject);
-  ack.deliveries = take_number(subject);
-  ack.stream_seq = take_number(subject);
-  ack.consumer_seq = take_number(subject);
-  ack.time_ns = static_cast<int64_t>(take_number(subject));
-  ack.pending = take_number(subject);
+  return ack;
+}
+
+} // namespace
+
+std::optional<ack_subject> parse_ack_names(std::string_view subject) {
+  return take_ack_names(subject);
+}
+
+std::optional<ack_subject> parse_ack_subject(std::string_view subject) {
+  std::optional<ack_subject> ack = take_ack_names(subject);
+  if (!ack) return ack;
+  ack->deliveries = take_number(subject);
+  ack->stream_seq = take_number(subject);
+  ack->consumer_seq = take_number(subject);
+  ack->time_ns = static_cast<int64_t>(take_number(subject));
+  ack->pending = take_number(subject);
   return ack;
 }
 

@@ -30,6 +30,8 @@ struct ack_subject {
 
 /// Nothing if it has another shape.
 std::optional<ack_subject> parse_ack_subject(std::string_view subject);
+/// The same, but leaves the numbers at 0.
+std::optional<ack_subject> parse_ack_names(std::string_view subject);
 
 /// Between servers a delivery's reply is `<ack subject>@<subject in the stream>`. Cuts the latter
 /// off and returns it; empty for any other reply.
