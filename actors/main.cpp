@@ -24,6 +24,8 @@
 #include "actors/node/node.hpp"
 #include "actors/node/reload_core.hpp"
 #include "actors/node/signal_source.hpp"
+#include "actors/observe/audit.hpp"
+#include "actors/observe/audit_log.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/fault_targets.hpp"
 #include "actors/reactor/thread_heap.hpp"
@@ -137,8 +139,16 @@ private:
     reload_hooks hooks;
     hooks.read = [this] { return config::read_again(cli_.flags, environment()); };
     hooks.prepare = [this](const reload_plan& plan) { return windows_.prepare(plan); };
-    hooks.under_way = [this](bool begins) { begins ? service_.reloading() : service_.reloaded(); };
+    hooks.under_way = [this](bool begins) { begins ? service_.reloading() : after_reload(); };
     return hooks;
+  }
+
+  /// The reason of a refusal may quote the file, so it stays in the log.
+  void after_reload() {
+    if (node_.reloads().last_failed)
+      observe::audit({.action = "reload", .refusal = "see the server's log"});
+    else observe::audit({.action = "reload", .object = node_.options()->config_digest});
+    service_.reloaded();
   }
 
   const config::cli_result& cli_;
@@ -184,6 +194,12 @@ int run(const config::cli_result& cli) {
     log::stop();
     return fail(valid.error().context);
   }
+  if (const auto begin_audit = observe::prepare_audit(cli.options)) {
+    (*begin_audit)();
+  } else {
+    log::stop();
+    return fail(begin_audit.error().context);
+  }
   log_notices(cli);
   if (cli.allows_actor_failures) {
     log::warn(
@@ -192,6 +208,7 @@ int run(const config::cli_result& cli) {
   }
   install_terminate_handler();
   int code = process(cli, service).run();
+  observe::stop_audit();
   log::stop();
   return code;
 }

@@ -13,7 +13,9 @@ add_dependencies(troupe troupe_manual_pages)
 
 install(TARGETS troupe RUNTIME_DEPENDENCY_SET libraries DESTINATION bin)
 install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private}
-        PRE_INCLUDE_REGEXES "libcaf_" "libfmt[.]" "libsimdjson[.]" "libsodium[.]" "libxxhash[.]" PRE_EXCLUDE_REGEXES ".*")
+        PRE_INCLUDE_REGEXES "libcaf_" "libfmt[.]" "libsimdjson[.]" "libsodium[.]" "libxxhash[.]"
+                            "libcjose[.]" "libjansson[.]"
+        PRE_EXCLUDE_REGEXES ".*")
 # All but the C library, which comes with its loader; libcurl is loaded when it is needed.
 set(given "ld-linux" "linux-vdso" "lib(c|m|pthread|dl|rt|resolv)[.]so")
 install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private} COMPONENT portable EXCLUDE_FROM_ALL

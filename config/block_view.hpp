@@ -99,6 +99,33 @@ private:
   std::string_view name_;
 };
 
+/// Calls `load` with the row's name and the value of each option, and reports all else.
+template <class Load>
+void for_each_option(load_context& ctx, const value& v, std::string_view block, Load load) {
+  if (const map* fields = ctx.block(v))
+    for (const auto& [key, field] : *fields)
+      if (const option_row* row = ctx.known(block, key, field)) load(row->name(), field);
+}
+
+/// The same for a map with any names. As among accounts, a variable is no entry.
+template <class Load>
+void for_each_named(load_context& ctx, const value& v, Load load) {
+  if (const map* entries = ctx.block(v))
+    for (const auto& [name, entry] : *entries)
+      if (!entry.used_as_variable) load(name, entry);
+}
+
+/// A text or a list of texts. `check` gets each one with its own place.
+template <class Check>
+std::vector<std::string> load_checked_texts(load_context& ctx, const value& v, Check check) {
+  std::vector<std::string> out;
+  const array single(1, v);
+  const array* const list = v.get<array>();
+  for (const value& one : list ? *list : single)
+    if (const std::string* text = ctx.text(one)) check(one, out.emplace_back(*text));
+  return out;
+}
+
 /// Reads a field whose problems have been told already.
 template <class Read>
 auto read_silently(const load_context& ctx, const value* field, Read read)

@@ -26,7 +26,8 @@ std::vector<diagnostic> find_doubtful_options(const server_options& o) {
   const authorization_options& auth = o.authorization;
   const bool operators = o.operators.enabled();
   const bool asks_for_certificates = o.tls && o.tls->verify;
-  if (auth.defined && !auth.required() && !operators && !asks_for_certificates)
+  if (auth.defined && !auth.required() && !operators && !asks_for_certificates
+      && o.identity.issuers.empty())
     say("authorization names no user, password or token: everybody may connect");
   if (auth.default_permissions && auth.users.empty() && !auth.user.empty())
     say("the permissions in authorization hold for its only user, " + go_quote(auth.user)

@@ -97,6 +97,7 @@ Commands, each with its own --help:
   troupe redrive   Send dead letters back to where they came from
   troupe mqtt      Delete the stored session of an MQTT client
   troupe store     Check, dump or import the streams of a stopped server
+  troupe access    Show the account and rights of a user or token, or why its login fails
   troupe fail      Make an actor of a running server fail, to test its supervision
 
 )";

@@ -6,6 +6,7 @@
 #include "config/load_context.hpp"
 #include "config/option_paths.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/text.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -308,7 +309,7 @@ bool load_special(load_context& ctx, std::string_view name, const value& v) {
         if (auto domain = field.get<std::string>()) o.default_js_domain[account] = *domain;
     return false;
   } else {
-    return name == "authorization" || name == "accounts"; // load_users_and_accounts
+    return name == "authorization" || name == "accounts" || name == "identity"; // loaded later
   }
   return true;
 }
@@ -377,7 +378,7 @@ void open_global_account(load_context& ctx) {
   auto& o = ctx.options;
   auto system = o.system_account.empty() ? std::string(default_system_account) : o.system_account;
   if (ctx.has_authorization || !o.no_auth_user.empty() || o.operators.enabled()
-      || o.accounts.size() != 1 || o.accounts[0].name != system)
+      || !o.identity.issuers.empty() || o.accounts.size() != 1 || o.accounts[0].name != system)
     return;
   user_options anybody;
   anybody.name = open_account_user;
@@ -389,10 +390,17 @@ void open_global_account(load_context& ctx) {
 /// The blocks whose users have to be unique over both: accounts come last, so that an error about
 /// them says more.
 void load_users_and_accounts(load_context& ctx, const map& m) {
+  std::vector<const value*> identities; // a file of nats-server may have a variable of that name
+  for (auto& [key, v] : m)
+    if (same_ignoring_case(key, "identity") && !v.used_as_variable) identities.push_back(&v);
+  for (const value* v : identities)
+    load_roles(ctx, *v);
   for (std::string_view name : {"authorization", "accounts"})
     for (auto& [key, v] : m)
       if (auto row = find_option("", key); row && row->name() == name)
         name == "accounts" ? load_accounts(ctx, v) : load_authorization(ctx, v);
+  for (const value* v : identities)
+    load_identity(ctx, *v);
   open_global_account(ctx);
 }
 

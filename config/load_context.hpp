@@ -127,6 +127,12 @@ void fill_auth_timeout(server_options& options);
 void load_proxies(load_context& ctx, const value& v);
 /// The websocket block -> options.websocket.
 void load_websocket(load_context& ctx, const value& v);
+/// The roles of the identity block. Before users and load_identity, which name them.
+void load_roles(load_context& ctx, const value& identity);
+/// The `roles` of a user or of an issuer's rule.
+std::vector<std::string> load_role_names(load_context& ctx, const value& v);
+/// The rest of the identity block. After accounts and operators.
+void load_identity(load_context& ctx, const value& v);
 /// The mqtt block -> options.mqtt.
 void load_mqtt(load_context& ctx, const std::string& key, const value& v);
 /// The cluster block -> options.cluster.

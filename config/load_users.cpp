@@ -49,6 +49,9 @@ std::optional<user_options> load_user(load_context& ctx, const value& entry) {
       user.perms = load_permissions(ctx, v);
     } else if (name == "allowed_connection_types") {
       user.allowed_connection_types = load_connection_types(ctx, v);
+    } else if (name == "roles") {
+      const bool is_variable = v.used_as_variable && ctx.options.identity.roles.empty();
+      if (!is_variable) user.roles = load_role_names(ctx, v);
     } else if (name == "rate_limit") {
       user.rate = load_rate_limit(ctx, v);
     } else if (auto b = ctx.boolean(v)) {

@@ -87,7 +87,8 @@ constexpr option_row top[] = {
     {"", "max_control_line", integer, "4096", live, built, "Bytes of the longest protocol line.",
      "", &o::max_control_line, any_min, int32_max},
     {"", "max_connect_line", integer, "max_control_line", live, built,
-     "Bytes of the longest CONNECT. The default is 64KB at least with an operator, a callout or ML-DSA in "
+     "Bytes of the longest CONNECT. The default is 64KB at least with an operator, a callout, "
+     "an issuer or ML-DSA in "
      "allowed_algorithms, unless max_control_line is below 4096. Other servers get 16 times max_control_line at least.",
      "", &o::max_connect_line, 0, int32_max},
     {"", "max_payload", integer, "1MB", live, built, "Bytes of the largest message.", "",
@@ -130,6 +131,8 @@ constexpr option_row top[] = {
      &o::reconnect_error_reports},
 
     {"", "authorization", map, "", live, built, "Who may connect.", "authorization"},
+    {"", "identity", map, "", live, built,
+     "Troupe only: roles, logins by token, the monitoring login and the audit log.", "identity"},
     {"", "allowed_algorithms", text_or_list, "all", live, built,
      "Algorithms of JWTs and keys: ed25519-nkey; ed25519, which also allows JWTs with that older name; ML-DSA-44, "
      "ML-DSA-65, ML-DSA-87. The list must allow Ed25519: Troupe refuses post-quantum keys."},
@@ -269,6 +272,7 @@ constexpr compared special[] = {
     {"lame_duck_grace_period", unlike<&o::lame_duck_grace_period>},
     {"http", unlike<&o::http_host>},
     {"authorization", unlike<&o::authorization>},
+    {"identity", unlike<&o::identity>},
     {"allowed_algorithms", unlike<&o::allowed_algorithms>},
     {"accounts", unlike<&o::accounts>},
     {"mappings", unlike<&o::mappings>},

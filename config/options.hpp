@@ -8,6 +8,7 @@
 #include "config/cluster_options.hpp"
 #include "config/declared_parts.hpp"
 #include "config/gateway_options.hpp"
+#include "config/identity_options.hpp"
 #include "config/jetstream_options.hpp"
 #include "config/leaf_options.hpp"
 #include "config/mqtt_options.hpp"
@@ -144,6 +145,7 @@ struct server_options {
   ocsp_cache_options ocsp_cache;
   websocket_options websocket;
   mqtt_options mqtt;
+  identity_options identity;
 
   // -- JetStream
   bool jetstream = false;

@@ -124,6 +124,7 @@ struct user_options {
   std::vector<std::string> allowed_connection_types;  // upper case; empty: all
   bool proxy_required = false;
   rate_limit rate{};
+  std::vector<std::string> roles{}; // of identity.roles; empty: only `perms` count
   bool operator==(const user_options&) const = default;
 };
 

@@ -18,7 +18,8 @@ flag_help flag(const char* name, const char* value, const char* doc) {
 std::vector<subcommand> server_commands(const flag_help& json, const flag_help& timeout) {
   const auto ca = flag("--tlscacert", "<file>", "Trust these authorities for https");
   const std::string address =
-      "<address> is the monitoring port: a port, host:port or URL (default: 127.0.0.1:8222).\n";
+      "<address> is the monitoring port: a port, host:port or URL (default: 127.0.0.1:8222).\n"
+      "For a login set TROUPE_MONITOR_LOGIN=user:password or TROUPE_MONITOR_TOKEN.\n";
   return {
       {"reload",
        "[<pid>|<pid file>]",
@@ -158,12 +159,25 @@ subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
           kinds};
 }
 
+subcommand access_subcommand(const flag_help& json) {
+  return {"access",
+          "-c <file> --user <name>|--token-file <file>",
+          "Show the account and rights of a user or token, or why its login fails",
+          "It needs no running server. For a token it fetches the issuer's keys.\n"
+          "Exit code: 0 rights shown, 1 the login fails or cannot be judged, 2 wrong use.\n",
+          {json, flag("--config", "<file>", "The configuration file; also -c"),
+           flag("--user", "<name>", "A user or public nkey of that file"),
+           flag("--token-file", "<file>", "An issuer's token, a user JWT or a .creds file")},
+          ""};
+}
+
 std::vector<subcommand> make_subcommands() {
   const auto json = flag("--json", "", "Print each result or error as one line of JSON");
   const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
   std::vector<subcommand> all = server_commands(json, timeout);
   std::ranges::move(stream_commands(json, timeout), std::back_inserter(all));
   std::ranges::move(data_commands(json, timeout), std::back_inserter(all));
+  all.push_back(access_subcommand(json));
   all.push_back(fail_subcommand(json, timeout));
   return all;
 }
@@ -192,6 +206,11 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     if (words.empty() || words[0].empty()) return "name a client id";
     out.client_id = words[0];
     words = words.subspan(1);
+  }
+  if (out.name == "access" && !out.help) {
+    if (!words.empty()) return "it takes only flags"; // not shown: the word may be a token
+    if (out.config_file.empty()) return "name the configuration file with -c";
+    if (out.user.empty() == out.token_file.empty()) return "give either --user or --token-file";
   }
   const bool redrives = out.name == "redrive";
   if ((redrives || out.name == "backup" || out.name == "restore") && !out.help) {
@@ -242,6 +261,10 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
     (flag == "--origin" ? out.origin : out.actor) = text;
     return text.empty() ? "a name" : "";
   }
+  if (flag == "--config" || flag == "--token-file" || flag == "--user") {
+    (flag == "--user" ? out.user : flag == "--config" ? out.config_file : out.token_file) = text;
+    return text.empty() ? "a name" : "";
+  }
   if (flag == "--subject") {
     out.subject = text;
     return text.empty() ? "a subject" : "";
@@ -281,6 +304,7 @@ const std::vector<actor_kind>& actor_kinds() {
       {"connection", {"client", "mqtt client"}},
       {"signals", {"signals"}},
       {"reload", {"reload"}},
+      {"issuers", {"issuers"}},
       {"login-worker", {"login worker"}},
       {"handshake-worker", {"handshake worker"}},
       {"auth-callout", {"auth callout"}},
@@ -340,7 +364,8 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
       continue;
     }
     const size_t equals = arg.find('=');
-    const std::string name = (arg.starts_with("--") ? "" : "-") + arg.substr(0, equals);
+    std::string name = (arg.starts_with("--") ? "" : "-") + arg.substr(0, equals);
+    if (name == "--c") name = "--config";
     const auto is_named = [&](const flag_help& f) { return f.spellings.front() == name; };
     if (name == "--h" || name == "--help") {
       out.help = true;

@@ -43,6 +43,7 @@ struct operator_command {
   std::string target; // a pid, a pid file or an address; empty: the default
   std::string verb, stream;
   std::string client_id, account, directory, subject, origin, actor;
+  std::string config_file, user, token_file;
   bool help = false, json = false, all = false, dry_run = false, force = false;
   std::string ca_file, key_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};

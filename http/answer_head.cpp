@@ -14,8 +14,14 @@ const char* reason_of(int status) {
     return "Temporary Redirect";
   case 400:
     return "Bad Request";
+  case 401:
+    return "Unauthorized";
+  case 403:
+    return "Forbidden";
   case 404:
     return "Not Found";
+  case 405:
+    return "Method Not Allowed";
   case 408:
     return "Request Timeout";
   case 413:
@@ -26,6 +32,8 @@ const char* reason_of(int status) {
     return "Internal Server Error";
   case 503:
     return "Service Unavailable";
+  case 504:
+    return "Gateway Timeout";
   default:
     return "";
   }
@@ -44,6 +52,10 @@ std::string answer_head(const response& page, const answer_form& form,
   if (page.allow_any_origin) add("Access-Control-Allow-Origin", "*");
   add("Content-Type", page.content_type);
   add("Location", page.location);
+  // A browser would keep Basic credentials, and add them to the requests of other sites.
+  if (page.status == 401) add("WWW-Authenticate", "Bearer");
+  if (page.status == 405) add("Allow", "POST");
+  if (page.no_store) add("Cache-Control", "no-store");
   if (page.no_sniff) add("X-Content-Type-Options", "nosniff");
   if (!page.security_policy.empty()) {
     add("Content-Security-Policy", page.security_policy);

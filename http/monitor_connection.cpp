@@ -12,6 +12,7 @@
 
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_transport.hpp"
+#include "protocol/host_port.hpp"
 #include "protocol/system_error.hpp"
 
 namespace troupe::http {
@@ -41,10 +42,10 @@ void wake_up::heard() const {
   ::eventfd_read(fd_, &count);
 }
 
-monitor_connection::monitor_connection(int fd, std::string peer, tls_context_ptr tls,
+monitor_connection::monitor_connection(int fd, const peer_address& peer, tls_context_ptr tls,
                                        connection_context& shared)
-    : shared_(shared), peer_(std::move(peer)), tls_(std::move(tls)),
-      transport_(make_tcp_transport(fd)),
+    : shared_(shared), peer_(join_host_port(peer.ip, peer.port)), ip_(peer.ip),
+      tls_(std::move(tls)), transport_(make_tcp_transport(fd)),
       reader_({shared.config.header_bytes_max, shared.config.body_bytes_max}),
       last_active_(clock::now()), state_(tls_ ? state::opening : state::reading) {
   deadline_ = last_active_ + shared.config.request_timeout;
@@ -68,6 +69,9 @@ bool monitor_connection::advance() {
     case state::reading:
       done = read();
       break;
+    case state::awaiting:
+      done = resume();
+      break;
     case state::writing:
       done = write();
       break;
@@ -79,6 +83,10 @@ bool monitor_connection::advance() {
 bool monitor_connection::time_out() {
   if (state_ == state::handshaking)
     log::error("monitoring: TLS handshake error from {}: i/o timeout", peer_);
+  if (state_ == state::awaiting) {
+    if (!is_ready()) respond(refusal(504));
+    return advance();
+  }
   if (state_ != state::reading || idle_ || !reader_.begun()) return false;
   send(refusal(408), {false, false}, true);
   return advance();
@@ -156,7 +164,9 @@ void monitor_connection::begin_reading(std::chrono::milliseconds within) {
 monitor_connection::outcome monitor_connection::read() {
   look_again_ = false;
   if (const auto is = reader_.read(); is == request_reader::state::whole) {
-    respond();
+    const websocket::http_request& asked = reader_.request();
+    respond(shared_.answer({asked.target, asked.header("Accept"), reader_.body(), asked.method,
+                            asked.header("Authorization"), ip_}));
     return outcome::goes_on;
   } else if (is == request_reader::state::refused) {
     send(refusal(reader_.status()), {false, false}, true);
@@ -172,11 +182,29 @@ monitor_connection::outcome monitor_connection::read() {
   return outcome::goes_on;
 }
 
-void monitor_connection::respond() {
-  const websocket::http_request& asked = reader_.request();
-  const answer_form form{asked.version_1_0, reader_.keeps_alive()};
-  send(shared_.answer({asked.target, asked.header("Accept"), reader_.body()}), form,
-       asked.method != "HEAD");
+void monitor_connection::respond(response page) {
+  step_done_.reset();
+  rest_.reset();
+  if (!page.later) {
+    const websocket::http_request& asked = reader_.request();
+    const answer_form form{asked.version_1_0, reader_.keeps_alive()};
+    return send(std::move(page), form, asked.method != "HEAD");
+  }
+  state_ = state::awaiting;
+  deadline_ = clock::now() + shared_.config.later_timeout;
+  step_done_ = std::make_shared<std::atomic<bool>>(false);
+  rest_ = std::make_shared<std::function<response()>>();
+  page.later([to = rest_, done = step_done_, wake = shared_.wake](std::function<response()> rest) {
+    *to = std::move(rest);
+    done->store(true, std::memory_order_release);
+    wake->ring();
+  });
+}
+
+monitor_connection::outcome monitor_connection::resume() {
+  if (!is_ready()) return outcome::waits;
+  respond(std::exchange(*rest_, nullptr)());
+  return outcome::goes_on;
 }
 
 void monitor_connection::send(response page, const answer_form& form, bool with_body) {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/reactor/listening_socket.hpp"
 #include "actors/reactor/transport.hpp"
 #include "http/answer_head.hpp"
 #include "http/monitor_server.hpp"
@@ -45,8 +46,9 @@ class monitor_connection {
 public:
   using clock = std::chrono::steady_clock;
 
-  /// `peer`: "ip:port", for the log. `tls`: nullptr for plain HTTP.
-  monitor_connection(int fd, std::string peer, tls_context_ptr tls, connection_context& shared);
+  /// `tls`: nullptr for plain HTTP.
+  monitor_connection(int fd, const peer_address& peer, tls_context_ptr tls,
+                     connection_context& shared);
   ~monitor_connection();
   monitor_connection(const monitor_connection&) = delete;
   monitor_connection& operator=(const monitor_connection&) = delete;
@@ -57,7 +59,7 @@ public:
   bool time_out();
 
   int fd() const { return transport_->fd(); }
-  /// Events of poll; 0: it waits for a step of a handshake.
+  /// Events of poll; 0: it waits for work on another thread.
   short events() const;
   /// There is something to do whatever poll says.
   bool is_ready() const;
@@ -65,25 +67,27 @@ public:
   clock::time_point last_active() const { return last_active_; }
 
 private:
-  enum class state : uint8_t { opening, handshaking, reading, writing };
+  enum class state : uint8_t { opening, handshaking, reading, awaiting, writing };
   enum class outcome : uint8_t { goes_on, waits, over };
 
   outcome open();
   outcome shake_hands();
   outcome read();
+  outcome resume();
   outcome write();
   void begin_reading(std::chrono::milliseconds within);
-  void respond();
+  void respond(response page);
   void send(response page, const answer_form& form, bool with_body);
   /// Sends the head and what is in `body_`.
   void begin_writing(std::string head, bool closes);
   void release();
 
   connection_context& shared_;
-  std::string peer_;
+  std::string peer_, ip_;
   tls_context_ptr tls_;
   std::unique_ptr<transport> transport_;
-  std::shared_ptr<std::atomic<bool>> step_done_; // of a step that runs elsewhere
+  std::shared_ptr<std::atomic<bool>> step_done_;    // of a step that runs elsewhere
+  std::shared_ptr<std::function<response()>> rest_; // of a request; set before `step_done_`
   request_reader reader_;
   std::string head_, body_; // of the answer
   size_t sent_ = 0;         // of both

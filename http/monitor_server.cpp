@@ -18,7 +18,6 @@
 #include "actors/reactor/fault_targets.hpp"
 #include "actors/reactor/listening_socket.hpp"
 #include "http/monitor_connection.hpp"
-#include "protocol/host_port.hpp"
 
 namespace troupe::http {
 
@@ -137,9 +136,8 @@ void monitor_server::impl::accept() {
       continue;
     }
     make_room();
-    const peer_address peer = address_of(from);
     connections.push_back(
-      std::make_unique<monitor_connection>(fd, join_host_port(peer.ip, peer.port), std::move(tls), shared));
+      std::make_unique<monitor_connection>(fd, address_of(from), std::move(tls), shared));
   }
 }
 

@@ -30,6 +30,7 @@ struct monitor_config {
   std::chrono::milliseconds request_timeout{5000}; // from connect, or the last answer, see below
   std::chrono::milliseconds idle_timeout{60000};   // between requests of one connection
   std::chrono::milliseconds write_timeout{30000};  // without a byte taken
+  std::chrono::milliseconds later_timeout{30000};  // for each `response::later`; then 504
   size_t header_bytes_max = 32 * 1024;
   size_t body_bytes_max = 64 * 1024;
   size_t connections_max = 256;

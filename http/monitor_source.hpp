@@ -18,8 +18,10 @@
 #include "storage/files/sync_meter.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe::http {
@@ -86,6 +88,13 @@ public:
   virtual process_facts process() { return {}; }
   /// What these servers of the cluster answer to STATUSZ or STATSZ, by their ids.
   virtual std::map<std::string, std::string> ask_peers(const std::vector<std::string>&) { return {}; }
+  using reply_handler = std::function<void(const result<std::string_view>&)>;
+  /// Sends a request in the system account, and returns at once. The handler runs on any thread and
+  /// must not wait. Errors: `not_found` without responders, `unavailable` after the timeout.
+  virtual void ask_system(const std::string& /*subject*/, const std::string& /*body*/,
+                          std::chrono::nanoseconds /*timeout*/, const reply_handler& then) {
+    then(error{errc::not_found, {}});
+  }
   /// Also servers behind gateways and leaf nodes, and those that have just gone.
   virtual std::vector<observe::jetstream_peer> jetstream_peers() { return {}; }
   virtual observe::migration_progress migration() { return {}; }

@@ -165,6 +165,7 @@ page_answer answer_page(pages& from, std::string_view page, std::string_view opt
   if (page == "EXPVARZ") return as_answer(from.expvarz());
   if (page == "ACTORZ") return as_answer(from.actorz());
   if (page == "STATUSZ") return as_answer(from.statusz({}));
+  if (page == "LEADERZ") return answer(in, read_leader_request, from, &pages::answer_peer);
   if (page == "HEALTHZ")
     return answer(in, read_healthz, [&](const health_request& request) {
       return result<std::string>(render_healthz(from.healthz(request), true));

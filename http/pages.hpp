@@ -24,6 +24,7 @@
 #include "http/monitor_source.hpp"
 #include "http/open_metrics.hpp"
 #include "http/process_usage.hpp"
+#include "http/status/leader_reports.hpp"
 #include "http/status/statusz.hpp"
 
 #include <cstdint>
@@ -58,6 +59,11 @@ public:
   result<std::string> streamz(const streamz_options& options);
   std::string historyz() const { return render_historyz(board_.node_history()); }
   result<std::string> consumerz(const consumerz_options& options);
+  result<std::string> backlogz(const leader_question& q) { return leaders_.backlogz(q, now_()); }
+  result<std::string> leaderz(const leader_question& q) { return leaders_.leaderz(q, now_()); }
+  result<std::string> answer_peer(const leader_request& r) { return leaders_.serve(r, now_()); }
+  /// To be called periodically.
+  void free_old_figures() { leaders_.forget_old(); }
   result<std::string> actorz();
   result<std::string> statusz(const statusz_options& options);
   std::shared_ptr<const node_status> status() { return board_.current(now_()); }
@@ -79,6 +85,7 @@ private:
   monitor_source& source_;
   clock now_;
   status_board board_{source_};
+  leader_reports leaders_{source_, board_};
   mutable std::mutex mutex_; // of what follows
   usage_meter usage_;
   std::map<std::string, uint64_t> counts_;

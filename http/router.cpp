@@ -119,6 +119,15 @@ response consumerz(pages& from, const query& q) {
   if (!page && page.error().code == errc::not_found) return text(404, page.error().context);
   return as_response(page);
 }
+response backlogz(pages& from, const query& q) {
+  return answer(from, q, parse_backlogz, &pages::backlogz);
+}
+response leaderz(pages& from, const query& q) {
+  const auto question = parse_leaderz(q);
+  const auto page = question ? from.leaderz(*question) : question.error();
+  if (!page && page.error().code == errc::not_found) return text(404, page.error().context);
+  return as_response(page);
+}
 response routez(pages& from, const query& q) {
   return answer(from, q, parse_routez, &pages::routez);
 }
@@ -176,6 +185,8 @@ constexpr route routes[] = {
     {"/streamz", "/streamz", streamz},
     {"/mqttz", "/mqttz", mqttz},
     {"/historyz", "/historyz", historyz},
+    {"/backlogz", "/backlogz", backlogz},
+    {"/leaderz", "/leaderz", leaderz},
     {"/consumerz", "/consumerz", consumerz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };
@@ -216,7 +227,7 @@ response router::handle(std::string_view target, std::string_view accept) {
   for (auto& file : ui_files())
     if (file.path == path)
       return {200, std::string(file.content_type), std::string(file.body), false, true,
-              ui_security_policy};
+              std::string(ui_security_policy)};
   auto found = std::find_if(std::begin(routes), std::end(routes),
                             [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();

@@ -6,10 +6,16 @@
 #include "http/pages.hpp"
 #include "http/query.hpp"
 
+#include <functional>
 #include <string>
 #include <string_view>
 
 namespace troupe::http {
+
+struct response;
+/// Takes the rest of a request's work back to the monitor's thread, which drops it if the
+/// connection has ended. Any thread, once.
+using page_resumer = std::function<void(std::function<response()> rest)>;
 
 struct response {
   int status = 200;
@@ -17,15 +23,21 @@ struct response {
   std::string body;
   bool allow_any_origin = false;
   bool no_sniff = false;
-  std::string_view security_policy; // Content-Security-Policy, empty: none
+  std::string security_policy;      // Content-Security-Policy, empty: none
   std::string location = {};        // of a redirect
+  bool no_store = false;
+  /// Set: this is no answer yet. It begins work elsewhere, and must not wait.
+  std::function<void(const page_resumer&)> later = {};
 };
 
-/// What a request says to a page.
+/// What a request says to a page. On the monitor's thread the views hold until it is answered.
 struct page_call {
   std::string_view target;      // path and query
   std::string_view accept = {}; // the formats that are wanted
   std::string_view body = {};
+  std::string_view method = "GET";
+  std::string_view authorization = {};
+  std::string_view ip = {};
 };
 
 class router {

@@ -64,11 +64,19 @@ inline constexpr level_feature pinned_options{2, "metadata troupe.pinned", is_pi
                                               is_pinned_consumer};
 bool is_lazy_stream(const stream_config& config); // in jetstream/asset_options.cpp; O(log keys)
 inline constexpr level_feature lazy_syncs{2, "metadata troupe.sync", is_lazy_stream};
+bool is_owned_consumer(const consumer_config& config); // in jetstream/own_consumers.cpp
+inline constexpr level_feature owned_consumers{2, "a consumer by a role's `read`", nullptr,
+                                               is_owned_consumer};
+bool is_confined_stream(const stream_config& config); // in jetstream/confinement.cpp
+bool is_confined_consumer(const consumer_config& config);
+inline constexpr level_feature confined_assets{
+    2, "a role's source, mirror, republish or deliver subject", is_confined_stream,
+    is_confined_consumer};
 inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,
-    copied_ids,        kept_consumers,    spreading_leaders,    interleaved_pieces,
-    resumed_pulls,     pinned_options,    held_publishes,       private_transfers,
-    migrated_jobs,     addressed_redrive, lazy_syncs,           mqtt_records};
+    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,      copied_ids,
+    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,     pinned_options,
+    held_publishes,    private_transfers, migrated_jobs,        addressed_redrive, lazy_syncs,
+    mqtt_records,      owned_consumers,   confined_assets};
 inline constexpr release_info built_release{own_version, 2, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

@@ -11,8 +11,8 @@ endfunction()
 troupe_list(TROUPE_QUICK wire
   connect info ops headers parser queue limits pacing rate_limits message_trace lifecycle stop failures
   cli config_files logging reload reload_accounts
-  accounts permissions operator jwt_exchange callout mapped_users tls_map ocsp websocket proxies
-  monitor metrics paging system profile ui
+  accounts permissions role_guard role_borders role_logins operator jwt_exchange callout mapped_users tls_map ocsp websocket proxies
+  monitor backlogs metrics paging system profile monitor_login ui
   cluster cluster_compression cluster_queues gateway_routing leaf_routing topologies
   jetstream jetstream_api jetstream_accounts stream_publishing consumers mirrors jobs
   store_files store_kill store_import disk_faults backup backup_command
@@ -32,6 +32,7 @@ troupe_list(TROUPE_THOROUGH wire
 troupe_list(TROUPE_THOROUGH wire replicas_volumes)
 troupe_list(TROUPE_THOROUGH wire import_crash migrate_kills)
 troupe_list(TROUPE_THOROUGH wire mqtt_long)
+troupe_list(TROUPE_THOROUGH wire tokens_keycloak tokens_kubernetes ui_login)
 troupe_list(TROUPE_THOROUGH service package scenes)
 troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas backup_long)
 troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster troubles)
@@ -43,10 +44,10 @@ troupe_list(TROUPE_CI_address wire
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
   attacks store_files reload_links levels
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
-  mqtt_store stop failures supervision)
+  mqtt_store stop failures supervision tokens own_consumers)
 
 # CI under the thread sanitizer: links, replicas, backups, MQTT takeovers.
-troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers)
+troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers tokens_oidc)
 
 # These need a free core. A relay ends after 25 ms without a message; the clients of a storm give up after 1 s.
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)

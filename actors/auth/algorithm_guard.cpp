@@ -1,14 +1,15 @@
 #include "actors/auth/algorithm_guard.hpp"
 
+#include "actors/auth/authenticator_wrapper.hpp"
 #include "protocol/auth/jwt.hpp"
 
 namespace troupe {
 namespace {
 
-class algorithm_guard final : public authenticator {
+class algorithm_guard final : public authenticator_wrapper {
 public:
   algorithm_guard(std::shared_ptr<const authenticator> inner, const config::server_options& options)
-      : inner_(std::move(inner)), allowed_(options.allowed_algorithms),
+      : authenticator_wrapper(std::move(inner)), allowed_(options.allowed_algorithms),
         reads_jwts_(options.operators.enabled()), allows_legacy_(check_algorithm(allowed_, true)) {}
 
   auth_decision check(const login_request& request) const override {
@@ -24,16 +25,6 @@ public:
     return excludes(user) ? session_ending{} : inner_->ending_of(user);
   }
 
-  bool required() const override { return inner_->required(); }
-  bool wants_nonce() const override { return inner_->wants_nonce(); }
-  bool admits_silent() const override { return inner_->admits_silent(); }
-  bool asks_services() const override { return inner_->asks_services(); }
-  bool has_account(const std::string& key) const override { return inner_->has_account(key); }
-  void load_account(const std::string& key,
-                    const std::function<void(const std::string&)>& done) const override {
-    inner_->load_account(key, done);
-  }
-
 private:
   /// After a callout the JWT that the client showed is not the one that its rules come from.
   bool excludes(const user_rules& user) const {
@@ -41,7 +32,6 @@ private:
     return user.legacy_algorithm || (user.by_callout && !check_jwt_algorithm(user.jwt, allowed_));
   }
 
-  std::shared_ptr<const authenticator> inner_;
   algorithm_list allowed_;
   bool reads_jwts_, allows_legacy_;
 };

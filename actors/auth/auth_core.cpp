@@ -5,12 +5,20 @@
 
 #include "actors/auth/certificate_map.hpp"
 #include "actors/auth/permission_core.hpp"
+#include "actors/auth/role_core.hpp"
 #include "actors/auth/secret_check.hpp"
 #include "actors/auth/signature.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/auth/post_quantum.hpp"
+#include "protocol/client/redact.hpp"
 
 namespace troupe {
+
+void user_rules::limit_to(std::optional<config::permissions> lists) {
+  if (!lists) return;
+  permissions = permission_set::make(*lists);
+  listed = std::make_shared<const config::permissions>(std::move(*lists));
+}
 
 namespace {
 
@@ -37,6 +45,7 @@ struct entry {
 /// Only the system account has users, and no authorization block: `$G` stays open to all.
 bool guards_only_system_account(const config::server_options& o, const std::string& system) {
   if (system.empty() || !o.no_auth_user.empty() || o.authorization.defined) return false;
+  if (!o.identity.issuers.empty()) return false;
   const auto& users = o.authorization.users;
   const bool other_accounts =
     std::any_of(o.accounts.begin(), o.accounts.end(), [&](const config::account_options& a) {
@@ -62,8 +71,9 @@ public:
         mqtt_tls_map_(o.mqtt.port != 0 && o.mqtt.tls && o.mqtt.tls->verify_and_map),
         leaf_tls_map_(o.leafnodes.tls && o.leafnodes.tls->verify_and_map),
         wants_nonce_(!o.trusted_proxies.empty()),
-        required_(o.authorization.required()) {
-    for (const config::user_options& u : o.authorization.users) add(o, u);
+        required_(o.authorization.required() || !o.identity.issuers.empty()) {
+    const role_core roles(o.identity.roles);
+    for (const config::user_options& u : o.authorization.users) add(o, u, roles);
     learn(single_pass_);
     learn(token_);
     auto single = std::make_shared<user_rules>();
@@ -71,7 +81,7 @@ public:
     single->proxy_required = proxy_required_;
     single->secret_digest = secret_digest(token_.empty() ? single_pass_ : token_);
     if (o.authorization.default_permissions && users_.empty() && nkeys_.empty())
-      limit(*single, *o.authorization.default_permissions);
+      single->limit_to(*o.authorization.default_permissions);
     single_rules_ = std::move(single);
   }
 
@@ -115,6 +125,7 @@ public:
   }
 
   user_rules_ptr renewed(const user_rules& user) const override {
+    if (user.token) return nullptr; // the last issuer is gone, and its name is no user of ours
     if (!required_) return is_somebody(user) ? nullptr : anonymous_;
     if (user.name.empty()) return global_is_open_ ? anonymous_ : nullptr;
     user_rules_ptr now;
@@ -127,11 +138,17 @@ public:
     }
     const bool same_one = now && now->account == user.account
                           && now->secret_digest == user.secret_digest;
-    return same_one ? now : nullptr;
+    return same_one && keeps_rights(user.roles, now->roles) ? now : nullptr;
   }
 
   session_ending ending_of(const user_rules& user) const override {
-    return is_still_there(user) ? session_ending{} : session_ending{{}, closed_reason::client_closed};
+    session_ending how;
+    if (!is_still_there(user)) how = {{}, closed_reason::client_closed};
+    const auto& table = user.nkey.empty() ? users_ : nkeys_;
+    const auto it = table.find(user.name);
+    if (!user.token && it != table.end() && it->second.rules->account == user.account)
+      how.roles = it->second.rules->roles;
+    return how;
   }
 
 private:
@@ -139,22 +156,21 @@ private:
   static bool is_somebody(const user_rules& user) {
     return !user.nkey.empty() || (!user.name.empty() && user.name != redacted);
   }
+  /// In the same account, and with all that its roles gave.
   bool is_still_there(const user_rules& user) const {
+    if (user.token) return false;
     if (!is_somebody(user)) return true;
     auto stays = [&](const auto& table, const std::string& id) {
       auto it = table.find(id);
-      return it != table.end() && it->second.rules->account == user.account;
+      return it != table.end() && it->second.rules->account == user.account
+             && keeps_rights(user.roles, it->second.rules->roles);
     };
     return user.nkey.empty() ? stays(users_, user.name) : stays(nkeys_, user.nkey);
   }
   static std::string shown_name(const connect_options& who) {
-    if (!who.nkey.empty()) return who.nkey;
-    if (!who.user.empty()) return who.user;
+    if (!who.nkey.empty()) return redact_jwts(who.nkey);
+    if (!who.user.empty()) return redact_jwts(who.user);
     return who.auth_token.empty() ? std::string() : std::string(redacted);
-  }
-  static void limit(user_rules& rules, const config::permissions& p) {
-    rules.listed = p;
-    rules.permissions = permission_set::make(p);
   }
 
   void learn(const std::string& password) {
@@ -162,7 +178,7 @@ private:
       dearest_hash_ = std::max({dearest_hash_, bcrypt_cost(password), cheapest_bcrypt});
   }
 
-  void add(const config::server_options& o, const config::user_options& u) {
+  void add(const config::server_options& o, const config::user_options& u, const role_core& roles) {
     auto rules = std::make_shared<user_rules>();
     rules->name = u.nkey.empty() ? u.name : u.nkey;
     rules->nkey = u.nkey;
@@ -170,7 +186,12 @@ private:
     rules->secret_digest = secret_digest(u.password);
     rules->proxy_required = u.proxy_required || proxy_required_;
     rules->rate = u.rate;
-    if (u.perms) limit(*rules, *u.perms);
+    if (u.perms) rules->limit_to(*u.perms);
+    if (!u.roles.empty()) {
+      const auto rights = roles.compile(u.roles); // the loader refuses unknown ones
+      rules->roles = rights ? *rights : std::make_shared<const role_rights>();
+      rules->identity = (u.nkey.empty() ? "user:" : "nkey:") + rules->name;
+    }
     entry e{std::move(rules), u.password, u.allowed_connection_types,
             u.proxy_required || proxy_required_, u.password.empty() && may_be_named(o, u)};
     learn(u.password);

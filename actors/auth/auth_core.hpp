@@ -23,6 +23,8 @@
 namespace troupe {
 
 class permission_set;
+class role_rights;
+struct token_login;
 struct operator_account;
 
 /// What is known about a connection when it logs in.
@@ -49,7 +51,11 @@ struct user_rules {
   std::string account = "$G";
   std::string nkey;     // public key, for users who have one
   std::shared_ptr<const permission_set> permissions;  // nullptr: everything
-  std::optional<config::permissions> listed;          // the same as text, for $SYS.REQ.USER.INFO
+  std::shared_ptr<const config::permissions> listed;  // the same as text, for $SYS.REQ.USER.INFO
+  std::shared_ptr<const role_rights> roles; // nullptr: it has none, and only `permissions` count
+  /// Set with `roles`. Unique in its account, and equal on all servers; never a secret.
+  std::string identity;
+  std::shared_ptr<const token_login> token; // nullptr unless an issuer's token let it in
   /// Tells whether the configured secret changed; not the secret itself.
   std::string secret_digest;
   // Operator mode and callout:
@@ -68,6 +74,9 @@ struct user_rules {
   bool by_callout = false;  // a service let it in
   bool legacy_algorithm = false;  // of its user JWT, see claims_data
   bool proxy_required = false;
+
+  /// Sets `permissions` and `listed`, if there are any.
+  void limit_to(std::optional<config::permissions> lists);
 };
 using user_rules_ptr = std::shared_ptr<const user_rules>;
 
@@ -90,6 +99,7 @@ struct auth_decision {
   user_rules_ptr user;  // accepted
   closed_reason reason = closed_reason::authentication_failure;
   std::string why;      // refused: for the log and $SYS, never for the client
+  bool logs_why = false; // also without `debug`
   /// refused: the account whose owner hears why; empty: the one where the session stands hears the reason.
   std::string heard_by;
   std::string shown;    // the name as monitoring shows it
@@ -122,6 +132,8 @@ struct auth_decision {
 struct session_ending {
   std::string_view err = err_text::authorization_violation;  // empty: the client is not told
   closed_reason reason = closed_reason::authentication_failure;
+  /// Those of its next login to that account, if known. They decide which own consumers stay.
+  std::shared_ptr<const role_rights> roles{};
 };
 
 class authenticator {

@@ -212,8 +212,9 @@ result<int64_t> placed_session_end(const user_claims& user, const login_request&
 }
 
 std::optional<config::permissions> listed_permissions(const user_rules& rules) {
-  if (rules.callout == callout_part::none) return rules.listed;
-  config::permissions merged = rules.listed.value_or(config::permissions{});
+  if (rules.callout == callout_part::none && !rules.listed) return std::nullopt;
+  config::permissions merged = rules.listed ? *rules.listed : config::permissions{};
+  if (rules.callout == callout_part::none) return merged;
   const auto deny = [](std::optional<config::subject_permission>& list, std::string_view subject) {
     if (!list) list.emplace();
     list->deny.emplace_back(subject);

@@ -46,9 +46,8 @@ std::shared_ptr<user_rules> rules_of(const user_claims& user, int64_t expires_at
   rules->legacy_algorithm = user.data.legacy_algorithm;
   rules->expires_at_s = expires_at_s;
   rules->proxy_required = user.limits.proxy_required;
-  rules->listed = to_permissions(user.limits.permissions);
-  if (!rules->listed) rules->listed = default_permissions;
-  if (rules->listed) rules->permissions = permission_set::make(*rules->listed);
+  rules->limit_to(to_permissions(user.limits.permissions));
+  if (!rules->listed) rules->limit_to(default_permissions);
   rules->max_subscriptions = user.limits.subscriptions;
   rules->max_payload = user.limits.payload;
   return rules;

@@ -342,7 +342,7 @@ result<http_answer> http_fetch(http_question question, const std::stop_token& st
     exchange one(**curl, question, *url);
     auto answer = one.run(deadline, stop);
     if (!answer) return failed(answer.error());
-    const std::string to = one.next();
+    const std::string to = question.follows_redirects ? one.next() : "";
     if (to.empty() || !redirects(answer->status, question)) return answer;
     shown = redacted_url(to).substr(0, max_shown_bytes);
     if (requests == max_requests) return failed({errc::unavailable, "stopped after 10 redirects"});

@@ -33,6 +33,7 @@ struct http_question {
   size_t max_body_bytes = 256 * 1024;
   std::shared_ptr<const fetch_tls> tls;  // nullptr: the system's authorities, no certificate of ours
   bool uses_proxy = true;                // the environment's, as Go's default client
+  bool follows_redirects = true;         // false: a redirect is the answer
   kept_connections* kept = nullptr;      // nullptr: each request has a connection of its own
 };
 

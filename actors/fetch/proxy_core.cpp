@@ -50,7 +50,7 @@ bool is_excepted(std::string_view entry, const std::string& host, const std::opt
 bool goes_directly(const http_url& to, std::string_view no_proxy) {
   const std::string host = lower_case(to.host);
   const auto ip = parse_ip(host);
-  if (host == "localhost" || (ip && is_loopback(*ip))) return true;
+  if (is_loopback_host(host)) return true;
   const std::string list = lower_case(no_proxy);
   for (size_t from = 0; from < list.size();) {
     const size_t end = std::min(list.find(',', from), list.size());
@@ -62,6 +62,11 @@ bool goes_directly(const http_url& to, std::string_view no_proxy) {
 }
 
 } // namespace
+
+bool is_loopback_host(const std::string& host) {
+  const auto ip = parse_ip(host);
+  return host == "localhost" || (ip && is_loopback(*ip));
+}
 
 result<std::optional<http_proxy>> choose_proxy(const http_url& to,
                                                const proxy_variables& variables) {

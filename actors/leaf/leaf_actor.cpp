@@ -10,6 +10,7 @@
 #include "actors/leaf/leaf_report.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
+#include "protocol/client/redact.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -207,7 +208,8 @@ void leaf_actor::on_login(const leaf_login& login) {
   if (const std::string& user = login.request->who.user;
       decision.what == auth_decision::outcome::accepted && tls && tls->verify_and_map
       && login.request->certificate && !user.empty())
-    log::warn("User {} found in connect proto, but user required from cert", go_quote(user));
+    log::warn("User {} found in connect proto, but user required from cert",
+              go_quote(redact_jwts(user)));
   pursue_login(*link, decision, login.until);
 }
 
@@ -235,6 +237,10 @@ void leaf_actor::pursue_login(leaf_member& link, const auth_decision& decision, 
     };
     if (!parts_.links->workers().run(links::link_workers::work::login, check))
       tell(auth_decision::refuse("too many logins wait"));
+  } else if (decision.what == outcome::accepted && decision.user->roles) {
+    // Only a client's connection enforces roles.
+    registry_.conclude_login(
+        link, auth_decision::refuse("a user with roles cannot be a leaf node: use permissions"));
   } else if (decision.what == outcome::accepted && !accounts.has_account(decision.user->account)) {
     accounts.load_account(decision.user->account, [tell, decision](const std::string& why) {
       tell(why.empty() ? decision : auth_decision::refuse(why));

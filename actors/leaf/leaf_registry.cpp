@@ -4,9 +4,11 @@
 
 #include "actors/auth/callout_core.hpp"
 #include "actors/leaf/leaf_report.hpp"
+#include "actors/observe/audit.hpp"
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/auth/post_quantum.hpp"
+#include "protocol/host_port.hpp"
 
 namespace troupe::leaf {
 namespace {
@@ -38,7 +40,11 @@ void leaf_registry::refuse(leaf_member& link, closed_reason why, std::string_vie
 }
 
 void leaf_registry::conclude_login(leaf_member& link, const auth_decision& verdict) {
+  const std::string from = join_host_port(link.address.ip, link.address.port);
+  const std::string leaf_name = "leaf:" + link.peer->name;
   if (verdict.what == auth_decision::outcome::accepted) {
+    observe::audit({verdict.user->identity, link.shown_user, from,
+                    account_of(*rules_, *verdict.user), "login", leaf_name});
     link.user = verdict.user;
     if (const auto fault = fault_of(*link.peer, self_->cluster, rules_->settings.min_version))
       return refuse(link, fault->reason, fault->text);
@@ -46,6 +52,8 @@ void leaf_registry::conclude_login(leaf_member& link, const auth_decision& verdi
   }
   node_.counters[reactor::current()->index()]->auth_errors.add(1);
   const std::string& user = link.shown_user;
+  const std::string why = verdict.why.empty() ? std::string(to_text(verdict.reason)) : verdict.why;
+  observe::audit({{}, user, from, {}, "login", leaf_name, why});
   link.complain("authentication error" + (user.empty() ? "" : " - User " + go_quote(user)));
   if (names_post_quantum_refusal(verdict.why)) link.complain("Login refused: " + verdict.why);
   else log::debug("{} - Login refused: {}", link.label(), verdict.why);

@@ -1,6 +1,7 @@
 #include "actors/links/line_writer.hpp"
 
 #include "actors/links/link_trace.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 #include "protocol/peer/hop_marker.hpp"
 
 namespace troupe::links {
@@ -18,6 +19,8 @@ bool line_writer::write(const delivery_target& to, const routing::message& m,
                         std::string_view origin, std::string_view reply_prefix) {
   server_link& link = *to.server->link;
   const link_role& role = link.role();
+  // Without its scope the request would have all rights.
+  if (!role.headers && request_scope::of(m.headers())) return false;
   peer_message line;
   line.leaf_line = is_leaf_connection(role.kind);
   if (!origin.empty() && !line.leaf_line

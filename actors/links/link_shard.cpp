@@ -9,7 +9,9 @@
 
 #include "actors/links/audience.hpp"
 #include "actors/links/link_trace.hpp"
+#include "actors/observe/audit.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/session/api_access.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/peer/handover_group.hpp"
@@ -407,6 +409,9 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
     p.how.all_handover_groups = scope == offer_scope::server;
     if (!is_chosen) p.how.queues = {};
   }
+  if (observe::is_auditing()) [[unlikely]]
+    if (const std::string_view action = audited_action(local_, p.m.subject); !action.empty())
+      observe::audit({"leaf:" + by.role().name, {}, {}, account_->name(), action, p.m.subject});
   if (!is_passed_on || mapped) route(p);
   if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
     latency_->on_routed_reply(*account_, p.m);

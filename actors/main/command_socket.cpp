@@ -6,9 +6,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
+#include "actors/observe/audit.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/rollback.hpp"
 #include "protocol/system_error.hpp"
@@ -43,8 +45,20 @@ ucred credentials_of_peer(int fd) {
   return ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 ? peer : ucred{};
 }
 
+void audit_command(int fd, const command_listener::command& command, const std::string& argument,
+                   std::string_view refusal = {}) {
+  if (!observe::is_auditing()) return;
+  std::optional<std::string> shown = argument;
+  if (command.audited && !argument.empty()) shown = command.audited(argument);
+  if (!shown) return;
+  std::string object = shown->empty() ? command.name : command.name + ' ' + *shown;
+  std::ranges::replace(object, '\0', ' ');
+  observe::audit({identity_of_command(fd), {}, "local", {}, "command", object, refusal});
+}
+
 result<std::string> run_command(int fd, const command_listener::command& command) {
   constexpr int patience_ms = 2000;
+  if (!command.is_cluster_order) audit_command(fd, command, {});
   if (command.adopt) return command.adopt(fd);
   if (!command.is_cluster_order) return command.run({});
   std::string argument(command.longest_argument + 1, '\0');
@@ -54,6 +68,7 @@ result<std::string> run_command(int fd, const command_listener::command& command
   if (size <= 0 || size == std::ssize(argument))
     return error{errc::malformed, "the argument is missing or too long"};
   argument.resize(static_cast<size_t>(size));
+  audit_command(fd, command, argument);
   return command.run(argument);
 }
 
@@ -66,6 +81,8 @@ void answer_command(int fd, const command_listener::command& command) {
     else if (command.is_cluster_order && done.error().code == errc::io_failed)
       answer = "-" + done.error().context;
     else answer = "-refused, nothing has changed: " + done.error().context;
+  } else {
+    audit_command(fd, command, {}, "needs root or the server's user");
   }
   ::send(fd, answer.data(), std::min(answer.size(), command_answer_max),
          MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -84,6 +101,11 @@ void accept_command(int listener, const command_listener::command& command) {
 }
 
 } // namespace
+
+std::string identity_of_command(int fd) {
+  const ucred peer = credentials_of_peer(fd);
+  return peer.pid == 0 ? "uid:unknown" : "uid:" + std::to_string(peer.uid);
+}
 
 result<void> command_listener::start(std::vector<command> commands) {
   try {

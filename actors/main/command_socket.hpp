@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -37,6 +38,8 @@ public:
     size_t longest_argument = 1023;
     /// Instead of `run`: it may keep a copy of the socket, and use that behind the answer.
     std::function<result<std::string>(int fd)> adopt{};
+    /// The argument as the audit log shows it. Nothing: it only asks for progress.
+    std::function<std::optional<std::string>(const std::string& argument)> audited{};
   };
 
   ~command_listener() { stop(); }
@@ -50,6 +53,9 @@ private:
   std::vector<int> fds_; // of each command
   std::jthread thread_;
 };
+
+/// The user at the other end of a command's socket, for the audit log: "uid:0".
+std::string identity_of_command(int fd);
 
 /// The result of the server's command of that name, or why it could not be asked.
 result<std::string> request_command(const std::string& name, pid_t server,

@@ -61,6 +61,15 @@ result<int> run_migrate(const config::operator_command& command, pid_t server) {
   }
 }
 
+std::optional<std::string> audited_migrate(const std::string& argument) {
+  if (argument.front() != start_run) return std::nullopt;
+  const auto options = decode_fields<jetstream::migration_options>(argument.substr(1));
+  if (!options) return std::string();
+  const auto named = [](const std::string& name) { return name.empty() ? "*" : name; };
+  return named(options->account) + ' ' + named(options->stream)
+         + (options->is_dry_run ? " (dry run)" : "");
+}
+
 result<std::string> answer_migrate(const node& server, const std::string& argument) {
   const std::shared_ptr<jetstream::migration_node> migration = server.migration();
   if (!migration) return error{errc::unavailable, "the server is in no JetStream cluster"};

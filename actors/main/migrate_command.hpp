@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <optional>
 #include <string>
 
 #include "config/subcommands.hpp"
@@ -18,5 +19,7 @@ result<int> run_migrate(const config::operator_command& command, pid_t server);
 
 /// In the server.
 result<std::string> answer_migrate(const node& server, const std::string& argument);
+/// See `command_listener::command::audited`.
+std::optional<std::string> audited_migrate(const std::string& argument);
 
 } // namespace troupe

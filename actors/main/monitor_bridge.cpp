@@ -281,6 +281,22 @@ http::process_facts monitor_bridge::process() {
   return facts;
 }
 
+void monitor_bridge::ask_system(const std::string& subject, const std::string& body,
+                                std::chrono::nanoseconds timeout, const reply_handler& then) {
+  const node_context& context = node_.context();
+  const auto service = std::dynamic_pointer_cast<system_service>(context.events);
+  const routing::account_ptr account = context.accounts->find(context.policy()->system_account);
+  if (!service || !account) return then(error{errc::not_found, {}});
+  const auto on_answer = [then](const routing::internal_message* m) {
+    if (m == nullptr) then(error{errc::unavailable, {}});
+    else then(m->body());
+  };
+  routing::run_on(service->client(), [=](routing::internal_client& client) {
+    if (!client.request(account, {subject, {}, {}, body}, timeout, on_answer))
+      then(error{errc::not_found, {}});
+  });
+}
+
 bool monitor_bridge::is_removed_from_jetstream() { return node_.is_removed_from_jetstream(); }
 
 std::vector<observe::jetstream_peer> monitor_bridge::jetstream_peers() {

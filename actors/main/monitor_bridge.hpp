@@ -36,6 +36,8 @@ public:
   std::map<std::string, std::string> ask_peers(const std::vector<std::string>& ids) override {
     return peers_.ask(node_.context(), ids);
   }
+  void ask_system(const std::string& subject, const std::string& body,
+                  std::chrono::nanoseconds timeout, const reply_handler& then) override;
   std::vector<observe::jetstream_peer> jetstream_peers() override;
   observe::migration_progress migration() override;
   bool is_removed_from_jetstream() override;

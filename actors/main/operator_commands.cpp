@@ -5,18 +5,22 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <thread>
 
 #include "actors/fetch/fetch_tls.hpp"
 #include "actors/fetch/http_fetch.hpp"
 #include "actors/fetch/http_url.hpp"
+#include "actors/main/access_command.hpp"
 #include "actors/main/command_socket.hpp"
 #include "actors/main/migrate_command.hpp"
 #include "actors/main/send_signal.hpp"
 #include "actors/main/stream_commands.hpp"
 #include "config/subcommands.hpp"
 #include "http/status/status_text.hpp"
+#include "protocol/base64.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/text.hpp"
 
 namespace troupe {
 namespace {
@@ -93,12 +97,29 @@ int run_reload(const operator_command& command, pid_t pid) {
   return 0;
 }
 
+/// From the environment, which other users cannot see. Empty: none.
+std::string monitor_authorization() {
+  const auto first_line = [](const char* name) {
+    const char* const found = std::getenv(name);
+    const std::string text = found != nullptr ? found : "";
+    return text.substr(0, text.find_first_of(crlf));
+  };
+  if (const std::string token = first_line("TROUPE_MONITOR_TOKEN"); !token.empty())
+    return "Bearer " + token;
+  const std::string login = first_line("TROUPE_MONITOR_LOGIN");
+  return login.empty() ? login : "Basic " + base64_encode(login);
+}
+
 result<std::string> fetch_page(const operator_command& command, const std::string& path) {
   http_question question;
   const std::string base = config::monitor_url(command.target);
   question.url = base + path;
   question.timeout = command.timeout;
   question.max_body_bytes = 64 * 1024 * 1024;
+  if (std::string login = monitor_authorization(); !login.empty()) {
+    question.headers.emplace_back("Authorization", std::move(login));
+    question.follows_redirects = false;
+  }
   if (!command.ca_file.empty()) {
     config::tls_options trust;
     trust.ca_file = command.ca_file;
@@ -108,6 +129,11 @@ result<std::string> fetch_page(const operator_command& command, const std::strin
   }
   auto answer = http_fetch(std::move(question), {});
   if (answer && answer->status == 200) return std::move(answer->body);
+  if (answer && (answer->status == 401 || answer->status == 403))
+    return error{errc::unauthorized,
+                 fmt::format("HTTP status {}. Set TROUPE_MONITOR_LOGIN=user:password or "
+                             "TROUPE_MONITOR_TOKEN, of a system user or of a role with monitor",
+                             answer->status)};
   return error{
       errc::unavailable,
       fmt::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
@@ -172,6 +198,11 @@ std::optional<int> run_operator_command(std::span<const std::string> args) {
     return exit_wrong_use;
   }
   if (command->help) return print_now(config::find_subcommand(args[0])->help()) ? 0 : exit_failed;
+  if (command->name == "access") {
+    const auto text = explain_access(*command);
+    if (!text) return command_failed(*command, text.error());
+    return print_now(*text) ? 0 : exit_failed;
+  }
   if (command->name == "status") return run_status(*command);
   if (command->name == "top") return run_top(*command);
   if (is_stream_command(command->name)) {

@@ -10,6 +10,7 @@
 #include "actors/main/migrate_command.hpp"
 #include "actors/main/stream_commands.hpp"
 #include "actors/main/subject_warnings.hpp"
+#include "actors/observe/audit_log.hpp"
 #include "actors/observe/logger.hpp"
 #include "http/wait_profile.hpp"
 #include "protocol/host_port.hpp"
@@ -41,6 +42,7 @@ void survey_periodically(const std::stop_token& stop, http::pages& pages) {
   std::chrono::nanoseconds span = http::survey_interval;
   while (!pause.wait_for(lock, stop, span, [&] { return stop.stop_requested(); })) {
     try {
+      pages.free_old_figures();
       span = http::pause_after(pages.status()->evidence);
     } catch (const std::exception& e) {
       log::error("The survey of problems failed: {}", e.what());
@@ -67,7 +69,8 @@ http::monitor_config process_windows::monitor_config_of(const config::server_opt
 result<process_windows::monitor_ptr> process_windows::open_monitor(
   const http::monitor_config& config) {
   if (config.port == 0) return monitor_ptr();
-  auto fresh = std::make_unique<http::monitor_server>(config, pages_);
+  auto fresh = std::make_unique<http::monitor_server>(
+    config, http::login_gate(logins_, pages_, config.base_path));
   if (auto ok = fresh->start(); !ok)
     return error{ok.error().code, "Can't start monitoring: can't listen to the monitor port: "
                                     + ok.error().context};
@@ -94,8 +97,8 @@ result<void> process_windows::open_profiler(const config::server_options& o) {
   config.port = o.prof_port;
   config.body_bytes_max = 4 * 1024 * 1024;  // addresses of a whole profile, whose names are asked for
   config.connections_max = 16;
-  profiler_ = std::make_unique<http::monitor_server>(
-    config, [this](const http::page_call& call) { return profile_pages_.handle(call); });
+  const auto profile = [this](const http::page_call& call) { return profile_pages_.handle(call); };
+  profiler_ = std::make_unique<http::monitor_server>(config, http::login_gate(logins_, profile));
   if (auto ok = profiler_->start(); !ok) {
     profiler_.reset();
     return error{ok.error().code, "error starting profiler: " + ok.error().context};
@@ -143,6 +146,8 @@ void process_windows::write_ports_file(const config::server_options& o) {
 result<std::function<void()>> process_windows::prepare(const reload_plan& plan) {
   std::lock_guard lock(mutex_);
   if (auto ok = check_monitor(plan.options); !ok) return ok.error();
+  const auto audit = observe::prepare_audit(plan.options);
+  if (!audit) return audit.error();
   const http::monitor_config config = monitor_config_of(plan.options);
   // The file may name the port that the system chose.
   if (monitor_ && config.port == monitor_->port()) config_.port = config.port;
@@ -157,8 +162,10 @@ result<std::function<void()>> process_windows::prepare(const reload_plan& plan) 
     if (!opened) return opened.error();
     *fresh = std::move(*opened);
   }
-  return std::function<void()>(
-    [this, plan, fresh, config, replace] { commit(plan, std::move(*fresh), config, replace); });
+  return std::function<void()>([this, plan, fresh, config, replace, switch_audit = *audit] {
+    switch_audit();
+    commit(plan, std::move(*fresh), config, replace);
+  });
 }
 
 void process_windows::commit(const reload_plan& plan, monitor_ptr fresh,
@@ -219,7 +226,7 @@ void process_windows::start_background() {
        {"rescue", rescue, true},
        {"raise-level", raise, true},
        {"upgrade", upgrade, true},
-       {"migrate", migrate, true},
+       {.name = "migrate", .run = migrate, .is_cluster_order = true, .audited = audited_migrate},
        {std::string(note_backup_command), note, true},
        {"fail", fail_one, true},
        {.name = std::string(operator_bus_command), .run = {}, .adopt = adopt},
@@ -241,6 +248,7 @@ void process_windows::close_monitor() {
   if (monitor_) monitor_->stop();
   profiles_.cancel();
   if (profiler_) profiler_->stop();
+  logins_.stop();
 }
 
 } // namespace troupe

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "actors/main/command_socket.hpp"
+#include "actors/main/login_bridge.hpp"
 #include "actors/main/monitor_bridge.hpp"
 #include "actors/main/process_files.hpp"
 #include "actors/node/node.hpp"
@@ -52,6 +53,7 @@ private:
   node& node_;
   std::mutex mutex_;
   monitor_bridge bridge_;
+  login_bridge logins_{node_};
   http::pages pages_;
   http::monitor_config config_;  // of monitor_
   monitor_ptr monitor_;          // nullptr: none

@@ -115,8 +115,8 @@ result<int> run_stream_command(const config::operator_command& command,
 result<std::string> adopt_stream_command(const node& server, int fd) {
   const std::shared_ptr<jetstream::operator_bus> bus = server.operator_bus();
   if (!bus) return error{errc::unavailable, "the server has no JetStream"};
-  if (auto ok = bus->adopt(fd, [&server] { return accounts_with_streams(server); }); !ok)
-    return ok.error();
+  const auto accounts = [&server] { return accounts_with_streams(server); };
+  if (auto ok = bus->adopt(fd, accounts, identity_of_command(fd)); !ok) return ok.error();
   return std::string();
 }
 

@@ -35,7 +35,7 @@ void delivery_core::follow_terms(nanos now) {
 
 std::optional<message_view> delivery_core::view_of(const message_parts& from,
                                                    std::string_view reply, delivery& how,
-                                                   buffer*& owner) {
+                                                   buffer*& owner, bool by_import) {
   workspace& space = context_.space;
   const std::string* const topic = space.topic_of(from.subject);
   if (!topic) {
@@ -50,7 +50,7 @@ std::optional<message_view> delivery_core::view_of(const message_parts& from,
       const workspace::converted_headers& converted = space.properties_of(from.headers, reply);
       if (!converted.is_whole) context_.port.note_loss(loss::header, from.subject);
       message.properties = converted.properties;
-      context_.port.allow_response(from.headers);
+      context_.port.allow_response(from.headers, by_import);
     }
   }
   const sparkplug_kind kind = sparkplug_kind_of(from.subject);
@@ -69,8 +69,8 @@ size_t delivery_core::deliver(const routing::message& m, delivery_terms& terms, 
   delivery how{nullptr, std::move(terms.subscription_ids), std::min(flags.qos, terms.qos),
                flags.retain && terms.retain_as_published};
   buffer* owner = m.owner;
-  const auto message =
-      view_of({m.subject, block, m.payload.substr(block.size())}, m.reply, how, owner);
+  const auto message = view_of({m.subject, block, m.payload.substr(block.size())}, m.reply, how,
+                               owner, m.by_import || m.by_service);
   if (!message) return 0;
   if (!held_) [[likely]]
     return offer(*message, std::move(how), owner, now);

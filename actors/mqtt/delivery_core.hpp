@@ -79,7 +79,7 @@ private:
   /// Nothing: it is left out. May change `how.retain`, and sets `owner` to nullptr for a new
   /// payload.
   std::optional<message_view> view_of(const message_parts& message, std::string_view reply,
-                                      delivery& how, buffer*& owner);
+                                      delivery& how, buffer*& owner, bool by_import = false);
   publish_head head_of(const message_view& message, const delivery& how);
   /// Returns the bytes that it has added to the backlog; 0: it is too large.
   size_t offer(const message_view& message, delivery&& how, buffer* owner, nanos now);

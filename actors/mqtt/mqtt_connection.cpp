@@ -85,6 +85,7 @@ void mqtt_connection::wake(bool resumes) {
 
 std::string_view mqtt_connection::user_name() const {
   const user_rules_ptr& rules = client_.access.rules();
+  if (rules && rules->token) return rules->identity; // its name may be that of another user
   return rules ? std::string_view(rules->name) : std::string_view();
 }
 
@@ -161,6 +162,7 @@ void mqtt_connection::shut(closed_reason reason) {
 // -- messages
 
 bool mqtt_connection::publish(const routed_publish& message) {
+  client_.report.audit_call(message.subject);
   // Header block and body have to be adjacent. A large pair gets a block that readers can share.
   const size_t bytes = message.headers.size() + message.body.size();
   buffer_ref block;
@@ -188,21 +190,29 @@ bool mqtt_connection::publish(const routed_publish& message) {
   return is_delivered;
 }
 
+/// Under a role the subject decides: no API is open, and no property becomes an order to a stream.
+bool mqtt_connection::may_publish(std::string_view subject) {
+  account_access& access = client_.access;
+  if (access.has_roles() && (is_below_jetstream(subject) || !access.guard({subject}).is_allowed()))
+    return false;
+  return access.may_reach_api(subject, false) && access.may_publish(subject);
+}
+
 bool mqtt_connection::may_name_reply(std::string_view subject) {
   account_access& access = client_.access;
   const auto is_open = [&](std::string_view to) { return access.may_reach_api(to, false); };
-  return is_open(subject)
+  return is_open(subject) && access.may_send_to(subject)
          && (!access.maps_subjects()
              || std::ranges::all_of(access.shard().links()->mappings.destinations_of(subject),
                                     is_open));
 }
 
-void mqtt_connection::allow_response(std::string_view block) {
+void mqtt_connection::allow_response(std::string_view block, bool by_import) {
   if (!client_.access.is_restricted()) return;
   // A NATS client may have written the header.
   const std::string_view reply = response_of(block);
   if (!is_reserved_reply(reply) && !reply.starts_with(internal_prefix))
-    client_.access.allow_response(reply);
+    client_.access.allow_response(reply, by_import);
 }
 
 void mqtt_connection::unsubscribe(std::span<routing::subscription* const> subs) {

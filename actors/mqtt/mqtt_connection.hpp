@@ -124,9 +124,7 @@ private:
   std::optional<std::string> map_subject(std::string_view subject) override {
     return client_.access.shard().map(subject);
   }
-  bool may_publish(std::string_view subject) override {
-    return client_.access.may_reach_api(subject, false) && client_.access.may_publish(subject);
-  }
+  bool may_publish(std::string_view subject) override;
   bool may_subscribe(std::string_view subject, std::string_view group) override {
     return client_.access.may_reach_api(subject, true)
            && client_.access.may_subscribe(subject, group);
@@ -136,7 +134,7 @@ private:
   void set_live_member(routing::subscription& sub, bool is_live) override {
     client_.access.set_live_member(sub, is_live);
   }
-  void allow_response(std::string_view block) override;
+  void allow_response(std::string_view block, bool by_import) override;
   bool publish(const routed_publish& message) override;
   routing::subscription* subscribe(routing::subscriber& owner, std::string_view subject,
                                    std::string_view queue, std::string_view sid) override {

@@ -86,7 +86,7 @@ public:
   virtual uint64_t read_rights() const { return 0; }
   virtual void set_live_member(routing::subscription&, bool /*is_live*/) {}
   /// For `allow_responses`: the client gets a message with this header block.
-  virtual void allow_response(std::string_view block) = 0;
+  virtual void allow_response(std::string_view block, bool by_import) = 0;
   /// Under a rate limit, before a PUBLISH of that size is taken. False: it stays in the input.
   virtual bool is_due(size_t /*bytes*/) { return true; }
   /// Whether any subscriber was there to take it.

@@ -18,10 +18,12 @@
 #include "actors/auth/algorithm_guard.hpp"
 #include "actors/auth/callout_core.hpp"
 #include "actors/auth/operator_core.hpp"
+#include "actors/auth/tagged_roles.hpp"
 #include "actors/auth/zone_files.hpp"
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/mqtt/mqtt_connection.hpp"
 #include "actors/node/early_stop.hpp"
+#include "actors/node/key_refresh_actor.hpp"
 #include "actors/node/link_certificates.hpp"
 #include "actors/node/node_inside.hpp"
 #include "actors/node/signal_source.hpp"
@@ -88,7 +90,8 @@ server_info info_from(const config::server_options& o, const std::string& id) {
   info.tls_available = o.tls && o.allow_non_tls;
   info.tls_verify = o.tls && o.tls->verify;
   info.auth_required =
-    (o.authorization.required() && (o.no_auth_user.empty() || o.no_auth_user_is_ours))
+    ((o.authorization.required() || !o.identity.issuers.empty())
+     && (o.no_auth_user.empty() || o.no_auth_user_is_ours))
     || o.operators.enabled();
   return info;
 }
@@ -123,7 +126,9 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
     policy->traced = *traced;
   policy->max_connections = options.max_connections;
   policy->system_account = config::system_account_of(options);
-  policy->auth = make_authenticator(options, *policy);
+  const auto tokens = issuers->prepare(options.identity);
+  if (!tokens) return tokens.error();
+  policy->auth = make_authenticator(options, *policy, *tokens);
   policy->settings.auth_required = policy->auth->required();
   policy->settings.operator_mode = operators != nullptr;
   policy->settings.has_no_auth_user = operators ? !options.operators.default_sentinel.empty()
@@ -131,7 +136,7 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
   if (options.authorization.callout)
     for (const std::string& text : callout_complaints(options, policy->system_account))
       log::error("{}", text);
-  if (auto ok = add_listener_policies(*policy, ports); !ok) return ok.error();
+  if (auto ok = add_listener_policies(*policy, ports, *tokens); !ok) return ok.error();
   if (options.tls && options.https_port != 0) {
     // As in the NATS server: browsers show no certificate, unless clients' are checked by OCSP somewhere.
     const auto purpose = policy->judges_peers() ? tls_purpose::clients : tls_purpose::monitoring;
@@ -154,8 +159,11 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
   return node_policy_ptr(std::move(policy));
 }
 
-result<void> node::parts::add_listener_policies(node_policy& policy, client_ports ports) const {
-  const authenticator_of own_login = [&](const config::server_options& own) { return make_authenticator(own, policy); };
+result<void> node::parts::add_listener_policies(node_policy& policy, client_ports ports,
+                                                const issuer_environment& tokens) const {
+  const authenticator_of own_login = [&](const config::server_options& own) {
+    return make_authenticator(own, policy, tokens);
+  };
   auto websocket = make_websocket_policy(*policy.options, policy, ports.websocket, own_login);
   if (!websocket) return websocket.error();
   policy.websocket = std::move(*websocket);
@@ -166,8 +174,11 @@ result<void> node::parts::add_listener_policies(node_policy& policy, client_port
 }
 
 std::shared_ptr<const authenticator> node::parts::make_authenticator(
-  const config::server_options& options, const node_policy& policy) const {
-  auto usual = guard_algorithms(usual_authenticator(options, policy), options);
+  const config::server_options& options, const node_policy& policy,
+  const issuer_environment& tokens) const {
+  auto usual = with_tagged_roles(usual_authenticator(options, policy), options);
+  usual = guard_algorithms(std::move(usual), options);
+  usual = make_issuer_authenticator(std::move(usual), options, tokens);
   return custom ? custom(options, std::move(usual)) : usual;
 }
 
@@ -212,6 +223,7 @@ result<void> node::parts::build_context(const std::function<void()>& before_stre
   auto policy = make_policy(options, {port, websocket_port});
   if (!policy) return policy.error();
   c.publish(*policy);
+  issuers->commit(options.identity);
   auto view = std::make_shared<cluster_view>();
   view->name = options.cluster.name;
   c.publish(cluster_view_ptr(std::move(view)));
@@ -257,6 +269,7 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
     return policy;
   };
   out->published = [this](const node_policy& policy) {
+    issuers->commit(policy.options->identity);
     watch_certificates(policy);
     if (has_links(*policy.options)) join_other_servers(policy);
     if (!links.routes) rename_lone_cluster(policy.options->cluster.name);
@@ -477,6 +490,9 @@ result<void> node::start(const std::function<void()>& before_clients,
   parts.spawn_signals = [home = &p_->drivers->at(0)](const node_handle& root) -> caf::actor {
     return spawn_pinned<signal_source>(*home, root);
   };
+  parts.spawn_issuers = [p = p_.get()]() -> caf::actor {
+    return spawn_pinned<key_refresh_actor>(p->drivers->at(0), p->issuers.get());
+  };
   p_->root = p_->system->spawn<node_actor>(std::move(parts));
   p_->drivers->hear_failures([root = p_->root](reactor_index r, const char* where, const char* what) {
     caf::anon_send(root, reactor_failed{r, std::string(where) + ": " + what});
@@ -508,6 +524,7 @@ void node::finish() {
   if (p_->system_account) p_->system_account->close();
   p_->links.close();
   p_->hubs.clear();
+  p_->issuers->stop(); // a waiting login holds its connection
   p_->system->await_all_actors_done();
   p_->jetstream->close();
   if (p_->staples) p_->staples->stop();
@@ -552,6 +569,10 @@ uint16_t node::cluster_port() const { return p_->links.routes ? p_->links.routes
 unsigned node::reactors() const { return p_->reactor_count; }
 const reload_record& node::reloads() const { return *p_->reloads; }
 uint64_t node::unpinned_logins() const { return p_->operators ? p_->operators->unpinned() : 0; }
+
+issuer_endpoints node::endpoints_of(const std::string& issuer) const {
+  return p_->issuers->endpoints_of(issuer);
+}
 
 unsigned node::active_drivers() const { return p_->drivers ? p_->drivers->active_drivers() : 0; }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/auth/key_port.hpp"
 #include "actors/node/reload_actor.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/observe/gateway_snapshot.hpp"
@@ -77,6 +78,11 @@ public:
   const reload_record& reloads() const;
   /// Refused because their accounts are not pinned.
   uint64_t unpinned_logins() const;
+  /// Sends an `outside_question` to a hub. Any thread, until `finish`.
+  void ask_service(std::shared_ptr<const service_question> question,
+                   std::function<void(auth_decision)> tell) const;
+  /// Of the issuer with that name in the configuration. Any thread; does not wait.
+  issuer_endpoints endpoints_of(const std::string& issuer) const;
 
   /// Those in force; a reload replaces them.
   std::shared_ptr<const config::server_options> options() const;

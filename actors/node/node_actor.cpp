@@ -33,6 +33,7 @@ node_actor::node_actor(caf::actor_config& cfg, node_parts parts)
       parts_(std::move(parts)),
       listener_budget_(most_restarts, restart_window),
       signals_budget_(most_restarts, restart_window),
+      issuers_budget_(most_restarts, restart_window),
       started_(std::chrono::steady_clock::now()),
       random_(std::random_device{}()) {
   set_down_handler([this](caf::down_msg& msg) { on_down(msg); });
@@ -50,6 +51,7 @@ node_actor::behavior_type node_actor::make_behavior() {
     watch_over(parts_.system_account->client(), "client of the system account");
   for (const auto& [actor, name] : parts_.links) watch_over(actor, name);
   spawn_signals();
+  spawn_issuers();
   return {
     [this](const signal_event& e) { on_signal(e.number); },
     [this](const account_started& what) { watch_over(what.actor, "account " + what.name); },
@@ -81,6 +83,12 @@ void node_actor::spawn_signals() {
   monitor(signals_);
 }
 
+void node_actor::spawn_issuers() {
+  if (!parts_.spawn_issuers) return;
+  issuers_ = parts_.spawn_issuers();
+  monitor(issuers_);
+}
+
 void node_actor::on_exit() {
   // It threw: nobody is above it to stop what is below it.
   if (state_ != state::stopped) {
@@ -98,6 +106,7 @@ void node_actor::on_exit() {
   essential_.clear();
   parts_.spawn_signals = nullptr;
   signals_ = nullptr;
+  issuers_ = nullptr;
   parts_.accounts.clear();
   parts_.hubs.clear();
   parts_.listener = nullptr;
@@ -154,6 +163,7 @@ void node_actor::on_down(const caf::down_msg& msg) {
     if (l.handle && msg.source == l.handle.address())
       return replace_listener(msg, l.what, l.handle, l.spawn, l.record);
   if (signals_ && msg.source == signals_.address()) return restart_signals(msg);
+  if (issuers_ && msg.source == issuers_.address()) return restart_issuers(msg);
   if (reloader_ && msg.source == reloader_.address()) {
     // The next reload makes another.
     note_end(reload_record_, "reload", msg);
@@ -185,6 +195,15 @@ void node_actor::restart_signals(const caf::down_msg& msg) {
   if (!signals_budget_.spend(std::chrono::steady_clock::now() - started_))
     return fail("The receiver of signals failed too often");
   spawn_signals();
+}
+
+/// Without it a withdrawn key would serve for good.
+void node_actor::restart_issuers(const caf::down_msg& msg) {
+  note_end(issuers_record_, "issuers", msg);
+  log::error("The refresh of issuers' keys failed: {}", issuers_record_.last_error);
+  if (!issuers_budget_.spend(std::chrono::steady_clock::now() - started_))
+    return fail("The refresh of issuers' keys failed too often");
+  spawn_issuers();
 }
 
 void node_actor::replace_listener(const caf::down_msg& msg, const std::string& what,
@@ -431,6 +450,7 @@ void node_actor::release_children() {
     send_exit(l.handle, caf::exit_reason::user_shutdown);
   if (reloader_) send_exit(reloader_, caf::exit_reason::user_shutdown);
   if (signals_) send_exit(signals_, caf::exit_reason::user_shutdown);
+  if (issuers_) send_exit(issuers_, caf::exit_reason::user_shutdown);
   log::info("Server Exiting..");
   if (parts_.on_stopped) parts_.on_stopped(exit_code_);
 }
@@ -450,7 +470,7 @@ caf::result<actor_report_ptr> node_actor::describe() {
   auto promise = *asked;
   auto left = std::make_shared<size_t>(parts_.hubs.size() + parts_.more_listeners.size()
                                        + (parts_.listener ? 1 : 0) + parts_.links.size()
-                                       + (signals_ ? 1 : 0));
+                                       + (signals_ ? 1 : 0) + (issuers_ ? 1 : 0));
   auto heard = [this, asked, tree, left] {
     if (*left > 0 && --*left > 0) return;
     asked->deliver(tree);
@@ -479,6 +499,7 @@ caf::result<actor_report_ptr> node_actor::describe() {
     request(l.handle, 2s, describe_query{}).then(add(l.record), missing);
   for (auto& hub : parts_.hubs) request(hub, 2s, describe_query{}).then(add({}), missing);
   for (const auto& link : parts_.links) request(link.first, 2s, describe_query{}).then(add({}), missing);
+  if (issuers_) request(issuers_, 2s, describe_query{}).then(add(issuers_record_), missing);
   if (signals_) request(signals_, 2s, describe_query{}).then(add(signals_record_), missing);
   return promise;
 }

@@ -16,6 +16,7 @@
 
 #include "actors/auth/callout_core.hpp"
 #include "actors/mqtt/mqtt_service.hpp"
+#include "actors/node/issuer_setup.hpp"
 #include "actors/node/jetstream_setup.hpp"
 #include "actors/node/link_services.hpp"
 #include "actors/node/node.hpp"
@@ -57,6 +58,8 @@ struct node::parts {
   std::shared_ptr<activation_watch>
       activations; // what accounts took over from each other by tokens
   std::shared_ptr<session_renewal> renewals = std::make_shared<session_renewal>();
+  std::unique_ptr<issuer_service> issuers =
+      std::make_unique<issuer_service>([sessions = renewals] { sessions->renew_all(); });
   system_hooks system_account_hooks;
   custom_authentication custom;
   std::shared_ptr<system_service> system_account; // nullptr: there is none
@@ -86,7 +89,8 @@ struct node::parts {
   result<node_policy_ptr> make_policy(const config::server_options& options,
                                       client_ports ports) const;
   std::shared_ptr<const authenticator> make_authenticator(const config::server_options& options,
-                                                          const node_policy& policy) const;
+                                                          const node_policy& policy,
+                                                          const issuer_environment& tokens) const;
   std::shared_ptr<const authenticator> usual_authenticator(const config::server_options& options,
                                                            const node_policy& policy) const;
   std::shared_ptr<const reload_parts> make_reload_parts();
@@ -97,7 +101,8 @@ struct node::parts {
   void spawn_hubs();
   listener_handle adopt_listener(bound_socket socket);
   result<listener_handle> spawn_listener();
-  result<void> add_listener_policies(node_policy& policy, client_ports ports) const;
+  result<void> add_listener_policies(node_policy& policy, client_ports ports,
+                                     const issuer_environment& tokens) const;
   result<void> bind_further_listeners();
   void add_further_listeners(node_parts& parts);
   std::atomic<uint16_t>& port_of(listener_kind kind) {

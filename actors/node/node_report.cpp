@@ -1,6 +1,7 @@
 // What a node tells about itself.
 #include <caf/scoped_actor.hpp>
 
+#include <caf/send.hpp>
 #include <future>
 #include <iterator>
 #include <utility>
@@ -88,6 +89,11 @@ std::shared_ptr<jetstream::operator_bus> node::operator_bus() const {
   return p_->jetstream->operator_bus();
 }
 
+void node::ask_service(std::shared_ptr<const service_question> question,
+                       std::function<void(auth_decision)> tell) const {
+  caf::anon_send(p_->hubs.front(), outside_question{std::move(question), std::move(tell)});
+}
+
 bool node::is_removed_from_jetstream() const { return p_->jetstream->is_removed(); }
 
 std::string node::jetstream_log_failure() const { return p_->jetstream->log_failure(); }
@@ -122,6 +128,8 @@ result<observe::actor_snapshot> node::actors(bool with_connections) {
     std::erase_if(tree->children, [](const auto& child) { return child.kind == "leafnodes"; });
   if (tree && !has_links(*options()))
     std::erase_if(tree->children, [](const auto& child) { return child.kind == "link directory"; });
+  if (tree && options()->identity.issuers.empty())
+    std::erase_if(tree->children, [](const auto& child) { return child.kind == "issuers"; });
   if (!tree || !with_connections) return tree;
   auto connections = gather_actors(*p_->system, p_->hubs, described_connections);
   if (!connections) return connections.error();

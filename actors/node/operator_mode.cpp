@@ -74,6 +74,12 @@ void session_renewal::renew(const std::string& account) {
   if (auto changed = context_->accounts->find(account)) close_surplus(hubs_, changed);
 }
 
+void session_renewal::renew_all() {
+  std::lock_guard lock(mutex_);
+  // Each hub keeps its policy: one that is read here could arrive after that of a reload.
+  for (const hub_handle& hub : hubs_) caf::anon_send(hub, node_policy_ptr());
+}
+
 void session_renewal::wait() {
   std::vector<hub_handle> hubs;
   {

@@ -197,6 +197,7 @@ void add_lines(const option_row& row, const server_options& before, const server
     {"server_tags", "Reloaded: tags"},
     {"server_metadata", "Reloaded: metadata"},
     {"accounts", "Reloaded: accounts"},
+    {"identity", "Reloaded: identity"},
     {"mappings", "Reloaded: mappings"},
     {"ocsp", "Reloaded: OCSP"},
     {"ocsp_cache", "Reloaded OCSP peer cache"},

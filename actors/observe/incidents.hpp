@@ -32,6 +32,8 @@ enum class incident_kind : uint8_t {
   old_store,
   ids_lost,
   duplicate_server,
+  issuer_failed, // `reason`: its name; `detail`: the cause
+  audit_lines_lost,
   reload_failed,
 };
 

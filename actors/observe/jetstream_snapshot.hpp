@@ -101,6 +101,7 @@ struct jetstream_query {
   /// the followers that are current.
   bool is_survey = false;
   std::string consumer{}; // a leader reports only this one
+  bool only_led = false;  // leaves out all followers
 };
 
 /// The members of nats-server's JetStreamStats, without braces.

@@ -46,7 +46,9 @@ public:
 
   /// 0, or the errno. The file that was open before stays when the new one cannot be opened.
   int open_file() {
-    int fd = ::open(settings_.file.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640);
+    // A pipe without a reader would block a reload, or the thread that the stop joins.
+    const int flags = O_CLOEXEC | (settings_.is_audit ? O_NONBLOCK : 0);
+    int fd = ::open(settings_.file.c_str(), O_WRONLY | O_APPEND | O_CREAT | flags, 0640);
     if (fd < 0) return errno;
     close_file(fd_);
     fd_ = fd;
@@ -100,7 +102,8 @@ private:
     }
     torn_ = torn_ || (written > 0 && written < line.size());
     ++lost_;
-    ++lost_by_sinks;
+    if (settings_.is_audit) note_lost_audit_line(why(bad));
+    else ++lost_by_sinks;
     if (failing_) return;
     failing_ = true;
     cause_ = why(bad);

@@ -1,6 +1,8 @@
 #include "actors/observe/log_sink.hpp"
 
+#include "actors/observe/incidents.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/time_text.hpp"
 
 #include <fmt/format.h>
 
@@ -79,6 +81,15 @@ std::string json_line(const record& r, const settings& s) {
   return out;
 }
 
+/// Only the file's own records, as of a rotation, have a text.
+std::string audit_file_line(const record& r) {
+  const std::chrono::nanoseconds time = r.at.time_since_epoch();
+  std::string out = R"({"time":")" + rfc3339_nano(time.count()) + '"' + r.json_members;
+  if (!r.text.empty())
+    append_json_string(out.append(R"(,"action":"audit.note","reason":)"), r.text);
+  return out + "}\n";
+}
+
 class stderr_sink : public sink {
 public:
   explicit stderr_sink(const settings& s) : settings_(s), colors_(isatty(STDERR_FILENO) == 1) {}
@@ -95,6 +106,7 @@ private:
 } // namespace
 
 std::string format_line(const record& r, const settings& s, bool colors) {
+  if (s.is_audit) return audit_file_line(r);
   if (s.json) return json_line(r, s);
   auto& label = label_of(r.l);
   std::string out = fmt::format("[{}] ", getpid());
@@ -142,6 +154,13 @@ std::string why(int error_number) {
 
 record own_record(level l, std::string text) {
   return {l, subsystem_of("actors/observe/"), std::chrono::system_clock::now(), std::move(text)};
+}
+
+void note_lost_audit_line(std::string cause) {
+  observe::incident event;
+  event.kind = observe::incident_kind::audit_lines_lost;
+  event.detail = std::move(cause);
+  observe::record_incident(std::move(event));
 }
 
 void complain(const std::string& text) {

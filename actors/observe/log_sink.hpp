@@ -47,6 +47,8 @@ extern std::atomic<bool> hurry;
 
 /// Lines that a file or a syslog server did not take. Any thread may read it.
 extern std::atomic<uint64_t> lost_by_sinks;
+/// For /statusz. Any thread.
+void note_lost_audit_line(std::string cause);
 
 /// Writes all of it, waiting for a slow pipe, or until `hurry`. 0, or the errno of the failure;
 /// `written` tells how far it came.

@@ -1,5 +1,6 @@
 #include "actors/observe/logger.hpp"
 
+#include "actors/observe/audit_log.hpp"
 #include "actors/observe/log_fields.hpp"
 #include "actors/observe/log_queue.hpp"
 #include "actors/observe/process_port.hpp"
@@ -267,7 +268,10 @@ settings settings_of(const config::server_options& o) {
 
 result<void> start(const settings& s) { return the_writer().configure(s); }
 result<void> configure(const settings& s) { return the_writer().configure(s); }
-void reopen() { the_writer().reopen(); }
+void reopen() {
+  observe::reopen_audit();
+  the_writer().reopen();
+}
 void flush() { the_writer().flush(); }
 void stop() { the_writer().stop(); }
 uint64_t dropped() { return the_writer().dropped(); }

@@ -63,6 +63,7 @@ struct settings {
   bool syslog = false;
   std::string remote_syslog; // udp://host:port, tcp://host:port, unix:///path
   std::vector<std::string> local_syslogs = {"/dev/log", "/var/run/syslog", "/var/run/log"};
+  bool is_audit = false; // a line is a record's time and JSON members
 };
 
 /// Of options that config::validate() has found good.
@@ -76,7 +77,7 @@ result<void> start(const settings& s);
 /// take a second: not for reactors.
 result<void> configure(const settings& s);
 
-/// Closes and opens the log file again, after somebody moved it away. Does not wait.
+/// Closes and opens the log file and the audit file again, after a move. Does not wait.
 void reopen();
 
 /// Waits until every line logged so far has been written, five seconds at most.

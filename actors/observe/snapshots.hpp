@@ -79,7 +79,7 @@ struct connection_snapshot {
   std::string account = "$G";
   std::vector<sub_snapshot> subs; // filled only when the query asks
   std::string jwt, issuer_key, name_tag;
-  std::vector<std::string> tags;
+  std::vector<std::string> tags, roles;
   std::string mqtt_client;
   std::string proxy_key;
   unsigned reactor = 0; // where it lives; not shown in /connz

@@ -23,6 +23,7 @@
 
 #include "actors/observe/snapshots.hpp"
 #include "actors/routing/import_core.hpp"
+#include "actors/routing/scope_slot.hpp"
 #include "actors/routing/shard_actor.hpp"
 #include "config/options.hpp"
 #include "protocol/subject/mapping.hpp"
@@ -142,6 +143,8 @@ public:
   int64_t total_connections() const { return total_connections_.load(std::memory_order_relaxed); }
   /// Sum over the reactors.
   observe::account_traffic_totals traffic() const;
+  scope_slot& scopes() { return scopes_; }
+  const scope_slot& scopes() const { return scopes_; }
 
   /// Ends its actor, which ends the shards. They stay where they are, for whoever leaves them later in the same turn.
   void end();
@@ -171,6 +174,7 @@ private:
   std::atomic<int64_t> total_connections_{0};
   std::atomic<int64_t> elsewhere_{0};
   std::atomic<int64_t> leafs_{0}, leafs_elsewhere_{0};
+  scope_slot scopes_;
 };
 
 /// All accounts of a node by name. Any thread.

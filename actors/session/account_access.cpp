@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "actors/auth/role_subjects.hpp"
 #include "actors/routing/live_marker.hpp"
+#include "actors/session/account_guard_port.hpp"
 #include "actors/session/api_access.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
@@ -60,6 +62,7 @@ void account_access::follow_account() {
   links_ = shard_->links();
   client_.protocol().follow_terms();
   if (derived_) derived_->shadows.clear();
+  if (derived_ && derived_->guard) derived_->guard->forget_verdicts();
   if (links_->imports.streams().empty()) return;
   std::string subject;
   client_.protocol().subscriptions().for_each([&](routing::subscription& sub) {
@@ -81,19 +84,27 @@ void account_access::apply_bounds() {
 }
 
 void account_access::take_rules(user_rules_ptr rules) {
+  if (derived_ && derived_->guard) {
+    const bool is_same = rules->identity == rules_->identity && rules->account == rules_->account;
+    if (is_same) derived_->guard->forget_verdicts();
+    else derived_->guard.reset();
+  }
   rules_ = std::move(rules);
-  is_guarded_ = filters_deliveries_ = false;
+  has_roles_ = rules_->roles != nullptr;
+  is_guarded_ = filters_deliveries_ = has_wide_filter_ = false;
   permissions_.reset();
   if (rules_->permissions) {
     permissions_ = std::make_unique<permission_state>(rules_->permissions);
     is_guarded_ = permissions_->tracks_replies();
   }
-  if (derived_) derived_->live.follow_rules(*shard_, permission_rules());
+  if (derived_) derived_->live.follow_rules(*shard_, permission_rules(), has_roles_);
   client_.protocol().follow_terms();
 }
 
 void account_access::renew_rules(user_rules_ptr rules) {
-  if (rules->listed == rules_->listed && rules->callout == rules_->callout) {
+  const auto &held = rules_->listed, &given = rules->listed;
+  const bool has_same_lists = held && given ? *held == *given : held == given;
+  if (has_same_lists && rules->callout == rules_->callout && rules->roles == rules_->roles) {
     rules_ = std::move(rules);
     return;
   }
@@ -104,7 +115,7 @@ void account_access::renew_rules(user_rules_ptr rules) {
 }
 
 void account_access::withdraw_denied() {
-  if (!permissions_) return;
+  if (!is_restricted()) return;
   const sid_table& subs = client_.protocol().subscriptions();
   std::vector<std::pair<std::string, std::string>> denied; // sid and error
   std::string subject;
@@ -123,11 +134,40 @@ bool account_access::may_publish(std::string_view subject) {
   return !permissions_ || permissions_->may_publish(subject, client_.home().now());
 }
 
+guard_verdict account_access::guard(const guarded_message& message) {
+  if (!has_roles_) return {};
+  const account_guard_port port(client_.hub().node(), *account_, *shard_);
+  return role_guard().check(*rules_, port, message, client_.home().now());
+}
+
+bool account_access::may_send_to(std::string_view subject) {
+  if (!has_roles_) return true;
+  const account_guard_port port(client_.hub().node(), *account_, *shard_);
+  return guard_destination(*rules_, port, subject).empty();
+}
+
+session_guard& account_access::role_guard() {
+  std::unique_ptr<session_guard>& kept = derived().guard;
+  if (!kept) kept = std::make_unique<session_guard>();
+  return *kept;
+}
+
+uint64_t account_access::read_rights() const {
+  const uint64_t listed = permissions_ ? permissions_->rules().read_rights() : 0;
+  return has_roles_ ? role_read_rights(*rules_->roles, listed) : listed;
+}
+
 bool account_access::will_refuse(std::string_view subject) {
   return permissions_ && permissions_->will_refuse(subject) && !shard_->map(subject);
 }
 
 bool account_access::may_subscribe(std::string_view subject, std::string_view queue) {
+  if (has_roles_) {
+    // MQTT asks this for each stored message too, where an inbox would pass for any filter.
+    const bool is_inbox = !speaks_mqtt(client_.kind()) && is_filter_of_one_inbox(subject);
+    if (!is_inbox && !rules_->roles->subscribes(subject)) return false;
+    if (begins_with_wildcard(subject)) is_guarded_ = has_wide_filter_ = true;
+  }
   if (!permissions_) return true;
   if (!permissions_->may_subscribe(subject, queue)) return false;
   if (permissions_->needs_delivery_filter(subject, queue)) is_guarded_ = filters_deliveries_ = true;
@@ -146,6 +186,14 @@ std::string_view account_access::group_of(const routing::subscription& sub) cons
 }
 
 bool account_access::denies(const routing::subscription& sub, const routing::message& m) const {
+  // Roles name no stream of another account.
+  if (has_roles_ && !m.by_import && !may_get_delivery(*rules_->roles, m.shown_subject(), m.reply))
+    return true;
+  if (has_wide_filter_ && !protected_prefix_of(m.subject).empty()) {
+    std::string filter;
+    shard_->core().subject_of(sub, filter);
+    if (begins_with_wildcard(filter) && !rules_->roles->subscribes(m.subject)) return true;
+  }
   if (!filters_deliveries_) return false;
   const std::string_view queue = group_of(sub);
   return !permissions_->may_deliver(m.subject, queue)
@@ -154,11 +202,15 @@ bool account_access::denies(const routing::subscription& sub, const routing::mes
 
 bool account_access::passes_guard(const routing::subscription& sub, const routing::message& m) {
   if (denies(sub, m)) return false;
-  allow_response(m.reply);
+  allow_response(m.reply, m.by_import);
   return true;
 }
 
-void account_access::allow_response(std::string_view reply) {
+void account_access::allow_response(std::string_view reply, bool by_import) {
+  // A stream import keeps the reply subject, so another account would choose the added right.
+  if (has_roles_ && (!by_import || is_inbox_subject(reply))
+      && needs_answer_grant(*rules_->roles, reply))
+    role_guard().on_request(reply, client_.home().now());
   if (!reply.empty() && permissions_ && permissions_->tracks_replies())
     permissions_->on_delivered(reply, client_.home().now());
 }
@@ -182,8 +234,8 @@ void account_access::shadow(routing::subscription& sub, std::string_view subject
   derived().shadows.add({sub.owner, shard_, client_.home().index()}, sub, subject, queue);
 }
 
-account_access::derived_subscriptions& account_access::derived() {
-  if (!derived_) derived_ = std::make_unique<derived_subscriptions>(speaks_mqtt(client_.kind()));
+account_access::derived_state& account_access::derived() {
+  if (!derived_) derived_ = std::make_unique<derived_state>(speaks_mqtt(client_.kind()));
   return *derived_;
 }
 
@@ -199,7 +251,7 @@ void account_access::remove_derived(const routing::subscription& sub) {
 
 void account_access::set_live_member(routing::subscription& sub, bool is_live) {
   if (!routing::is_shared_group(shard_->core().queue_of(sub))) return;
-  if (is_live) derived().live.add(*shard_, sub, permission_rules());
+  if (is_live) derived().live.add(*shard_, sub, permission_rules(), has_roles_);
   else if (derived_) derived_->live.remove(*shard_, sub);
 }
 

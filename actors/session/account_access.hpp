@@ -12,6 +12,7 @@
 
 #include "actors/auth/auth_core.hpp"
 #include "actors/auth/permission_core.hpp"
+#include "actors/auth/session_guard.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/session/live_members.hpp"
 #include "actors/session/shadow_subscriptions.hpp"
@@ -36,7 +37,8 @@ public:
   bool in_system_account() const {
     return account_->is_system() && account_->name() != routing::global_account;
   }
-  bool is_restricted() const { return permissions_ != nullptr; }
+  bool is_restricted() const { return permissions_ != nullptr || has_roles_; }
+  bool has_roles() const { return has_roles_; }
   bool maps_subjects() const { return links_ && !links_->mappings.empty(); }
 
   // -- the account
@@ -60,21 +62,34 @@ public:
   /// subscriptions that are denied now.
   void renew_rules(user_rules_ptr rules);
   void withdraw_denied();
+  /// By `permissions` alone.
   bool may_publish(std::string_view subject);
+  /// By roles alone, for a mapped subject.
+  guard_verdict guard(const guarded_message& message);
+  /// Whether `guard` is known to allow a message without headers. Never true for an API call.
+  bool is_cleared(std::string_view subject, std::string_view reply) {
+    return derived_ && derived_->guard && derived_->guard->knows(subject, reply);
+  }
+  const scoped_ack* known_ack(std::string_view subject) const {
+    if (!derived_ || !derived_->guard || !account_->scopes().objection().empty()) return nullptr;
+    return derived_->guard->known_ack(subject);
+  }
+  /// By roles alone: whether the user may have the server or another client publish there.
+  bool may_send_to(std::string_view subject);
   /// True: no mapping applies, and `may_publish` will say no.
   bool will_refuse(std::string_view subject);
   bool may_subscribe(std::string_view subject, std::string_view queue);
   /// The further check of MQTT clients (`api_access.hpp`), for a mapped subject or a filter.
   bool may_reach_api(std::string_view subject, bool subscribes);
   /// 0 without restrictions on subscriptions, else a hash of them that all servers agree on.
-  uint64_t read_rights() const { return permissions_ ? permissions_->rules().read_rights() : 0; }
+  uint64_t read_rights() const;
   /// The client has got a request that names this subject for its answer; may be empty.
-  void allow_response(std::string_view reply);
-  /// By `deny` alone, and without an effect.
+  void allow_response(std::string_view reply, bool by_import);
+  /// By `deny`, and under a role by protected prefixes and rights on streams. Has no effect.
   bool denies(const routing::subscription& sub, const routing::message& m) const;
   /// True also grants the right to answer `m`.
   bool admits_delivery(const routing::subscription& sub, const routing::message& m) {
-    if (!is_guarded_) [[likely]]
+    if (!is_guarded_ && (!has_roles_ || m.reply.empty())) [[likely]]
       return true;
     return passes_guard(sub, m);
   }
@@ -91,15 +106,17 @@ public:
   void set_live_member(routing::subscription& sub, bool is_live);
 
 private:
-  /// Subscriptions that the server adds to those of the client. Most sessions have none.
-  struct derived_subscriptions {
-    explicit derived_subscriptions(bool is_mqtt) : live(is_mqtt) {}
+  /// The state that most sessions never need.
+  struct derived_state {
+    explicit derived_state(bool is_mqtt) : live(is_mqtt) {}
 
     shadow_subscriptions shadows;
     live_members live;
+    std::unique_ptr<session_guard> guard;
   };
 
-  derived_subscriptions& derived();
+  derived_state& derived();
+  session_guard& role_guard();
   void remove_derived(const routing::subscription& sub);
   const permission_set* permission_rules() const {
     return permissions_ ? &permissions_->rules() : nullptr;
@@ -109,13 +126,15 @@ private:
   void shadow(routing::subscription& sub, std::string_view subject, std::string_view queue);
 
   routing::shard_actor* shard_;     // of account_, on this reactor
-  bool is_guarded_ = false;         // deliveries concern permissions_
+  bool is_guarded_ = false;         // all deliveries are checked; a role checks those with a reply
   bool filters_deliveries_ = false; // a subscription overlaps what is denied
+  bool has_wide_filter_ = false;    // under a role, a subscription begins with a wildcard
+  bool has_roles_ = false;
   bool is_counted_ = false;
   hub_client& client_;
   routing::account_ptr account_;
   routing::account_links_ptr links_; // of shard_, as followed
-  std::unique_ptr<derived_subscriptions> derived_;
+  std::unique_ptr<derived_state> derived_;
   user_rules_ptr rules_;
   std::unique_ptr<permission_state> permissions_; // of a user who may not do everything
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "actors/auth/request_guard.hpp"
 #include "actors/routing/account.hpp"
 #include "actors/routing/exchange.hpp"
 
@@ -16,12 +17,15 @@ bool overlaps_jetstream_api(std::string_view filter) {
              || subjects_collide(filter, "$JS.ACK.>"));
 }
 
-/// Whether `test` holds for the subject, here or in an account to which service imports carry it.
+using subject_test = bool (*)(std::string_view);
+
+bool holds_along_imports(routing::shard_actor& shard, std::string_view subject, subject_test test,
+                         const routing::request_chain* before = nullptr);
+
+/// Whether `test` holds for the subject in an account to which service imports carry it.
 /// Follows `exchange::serve`, with every destination of a weighted mapping.
-bool holds_along_imports(routing::shard_actor& shard, std::string_view subject,
-                         bool (*test)(std::string_view),
-                         const routing::request_chain* before = nullptr) {
-  if (test(subject)) return true;
+bool holds_behind_imports(routing::shard_actor& shard, std::string_view subject, subject_test test,
+                          const routing::request_chain* before = nullptr) {
   const routing::account_links* const rules = shard.links().get();
   if (!rules || !rules->imports.may_serve(subject)) return false;
   bool holds = false;
@@ -44,7 +48,31 @@ bool holds_along_imports(routing::shard_actor& shard, std::string_view subject,
   return holds;
 }
 
+/// The same, or here.
+bool holds_along_imports(routing::shard_actor& shard, std::string_view subject, subject_test test,
+                         const routing::request_chain* before) {
+  return test(subject) || holds_behind_imports(shard, subject, test, before);
+}
+
 } // namespace
+
+bool imports_jetstream_api(routing::shard_actor& shard, std::string_view subject) {
+  if (holds_behind_imports(shard, subject, overlaps_jetstream_api)) return true;
+  if (!shard.links() || is_below_jetstream(subject) || !has_wildcard(subject)) return false;
+  return std::ranges::any_of(shard.links()->imports.services(), [&](const auto& service) {
+    return subjects_collide(subject, service.to)
+           && holds_behind_imports(shard, service.to, overlaps_jetstream_api);
+  });
+}
+
+std::string_view audited_action(routing::shard_actor& shard, std::string_view subject) {
+  const subject_test changes = [](std::string_view to) {
+    return is_below_jetstream(to) && !to.starts_with("$JS.ACK.")
+           && is_changing_call(parse_api_subject(to).call);
+  };
+  if (changes(subject)) return action_of(parse_api_subject(subject).call);
+  return holds_behind_imports(shard, subject, changes) ? "import.call" : "";
+}
 
 bool passes_api_publish_rule(routing::shard_actor& shard, const permission_set* rules,
                              std::string_view subject) {

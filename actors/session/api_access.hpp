@@ -1,7 +1,7 @@
 // MQTT clients reach the JetStream API only where an `allow` entry names it. A wildcard in front,
 // no list at all, and `allow_responses` do not.
 //
-// Thread: the shard's reactor. `rules` is nullptr for a user without permissions. Both functions
+// Thread: the shard's reactor. `rules` is nullptr for a user without permissions. Both rules
 // say yes to all that is no API, and leave the ordinary check of permissions to the caller.
 #pragma once
 
@@ -19,5 +19,11 @@ bool passes_api_publish_rule(routing::shard_actor& shard, const permission_set* 
 
 /// A filter that begins with a wildcard passes: in MQTT it matches no topic that begins with `$`.
 bool passes_api_subscribe_rule(const permission_set* rules, std::string_view filter);
+
+/// Whether a service import takes the subject, or a part of the filter, to a JetStream API.
+bool imports_jetstream_api(routing::shard_actor& shard, std::string_view subject);
+
+/// The audit log's action for a publish that changes something by a JetStream API; else empty.
+std::string_view audited_action(routing::shard_actor& shard, std::string_view subject);
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 #include "actors/session/protocol_trace.hpp"
 #include "actors/session/websocket_stage.hpp"
 #include "protocol/client/encoder.hpp"
+#include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
@@ -29,6 +30,9 @@ void client_connection::follow_terms() {
   core_.use(&client_.hub().policy().settings_of(client_.kind()));
   core_.trace(client_.report.is_traced());
   core_.restrict(client_.access.is_restricted());
+  const auto& options = client_.hub().policy().options;
+  core_.set_guarded(client_.access.has_roles()
+                    || (options && !options->identity.audit_file.empty()));
   core_.map(client_.access.maps_subjects());
   core_.in_system_account(client_.access.in_system_account());
 }
@@ -110,12 +114,12 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
   return may_be_consumer_call(m.subject) || (m.header_bytes > 0 && claimed_origin(m.headers()));
 }
 
-bool client_connection::publish(const op& o) {
+[[gnu::always_inline]] inline bool client_connection::publish_from(buffer* owner, const op& o) {
   const routing::message m{.subject = o.subject,
                            .reply = o.reply,
                            .payload = o.payload,
                            .header_bytes = o.header_bytes,
-                           .owner = client_.io.reading_from(),
+                           .owner = owner,
                            .producer = client_.as_producer(),
                            .wants_untaken = !o.reply.empty() && core_.wants_no_responders(),
                            .hurry = client_.pacing.hurry(),
@@ -127,9 +131,29 @@ bool client_connection::publish(const op& o) {
   return delivered;
 }
 
+bool client_connection::publish(const op& o) { return publish_from(client_.io.reading_from(), o); }
+
+bool client_connection::publish_copy(const op& o) { return publish_from(nullptr, o); }
+
+bool client_connection::is_cleared(const op& o) {
+  return o.header_bytes <= 0 && client_.access.is_cleared(o.subject, o.reply);
+}
+
+guard_verdict client_connection::guard(const op& o) {
+  const std::string_view headers =
+      o.payload.substr(0, o.header_bytes > 0 ? static_cast<size_t>(o.header_bytes) : 0);
+  guard_verdict verdict =
+      client_.access.guard({o.subject, o.reply, headers, o.payload.substr(headers.size())});
+  if (!verdict.is_allowed())
+    client_.report.log_violation(o.subject, "Publish Violation - Subject " + go_quote(o.subject),
+                                 verdict.refusal);
+  else client_.report.audit_call(o.subject);
+  return verdict;
+}
+
 bool client_connection::route_with_marks(routing::message m) {
   std::string claimed;
-  if (const auto to = claimed_origin(m.headers()); to && (to->empty() || !may_publish(*to))) {
+  if (const auto to = claimed_origin(m.headers()); to && (to->empty() || !may_send_to(*to))) {
     claimed = mark_claimed_origin(m.payload, m.header_bytes, core_.max_payload());
     m.payload = claimed;
     m.owner = nullptr;

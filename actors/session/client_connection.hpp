@@ -96,6 +96,10 @@ private:
   bool is_due(const op& pub) override { return client_.pacing.rate()->admit(pub); }
   void refund() override { client_.pacing.rate()->on_refused(); }
   bool publish(const op& pub) override;
+  bool publish_copy(const op& pub) override;
+  guard_verdict guard(const op& pub) override;
+  bool is_cleared(const op& pub) override;
+  const scoped_ack* known_ack(std::string_view to) override { return client_.access.known_ack(to); }
   routing::subscription* subscribe(std::string_view subject, std::string_view queue,
                                    std::string_view sid) override {
     return client_.access.subscribe(*this, subject, queue, sid);
@@ -127,6 +131,10 @@ private:
   uint64_t random(uint64_t bound) override;
 
   server_info info() const;
+  bool publish_from(buffer* owner, const op& pub);
+  bool may_send_to(std::string_view subject) {
+    return may_publish(subject) && client_.access.may_send_to(subject);
+  }
   bool deliver_traced(routing::subscription& sub, const routing::message& m);
   [[gnu::cold]] bool publish_untraced(routing::message m);
   [[gnu::cold]] bool route_with_marks(routing::message m);

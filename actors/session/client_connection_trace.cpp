@@ -35,7 +35,7 @@ bool client_connection::begin_trace(const op& pub) {
     log_error("Destination " + go_quote(to) + " is not valid, won't be able to trace events");
     return !asked.only;
   }
-  if (routing::is_reserved_destination(to, client_.access.account().is_system()) || !may_publish(to)) {
+  if (routing::is_reserved_destination(to, client_.access.account().is_system()) || !may_send_to(to)) {
     log_violation(to, "Publish Violation - Subject " + go_quote(to));
     send(err_line(err_text::publish_denied(to)));
     return false;

@@ -8,6 +8,7 @@
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/encoder.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -319,9 +320,67 @@ void client_core::publish(const op& o) {
     port_.log_violation(o.reply, "Publish Violation - Reply " + go_quote(o.reply));
     return refuse_publish(err_text::reply_denied(o.reply));
   }
+  if (guarded_ && !port_.is_cleared(o)) [[unlikely]]
+    return publish_guarded(o);
   if (verbose_) send_ok();
   if (!port_.publish(o) && !o.reply.empty() && no_responders_)
     answer_no_responders(o.subject, o.reply);
+}
+
+bool client_core::publish_known_ack(const op& o) {
+  const bool is_plain = o.header_bytes <= 0 && o.reply.empty() && (o.payload.empty() || o.payload == "+ACK");
+  const scoped_ack* const ack = is_plain ? port_.known_ack(o.subject) : nullptr;
+  if (!ack || (max_payload() >= 0 && std::ssize(ack->payload) > max_payload())) return false;
+  op scoped = o;
+  scoped.payload = ack->payload;
+  scoped.header_bytes = ack->header_bytes;
+  if (verbose_) send_ok();
+  port_.publish_copy(scoped);
+  return true;
+}
+
+void client_core::publish_guarded(const op& o) {
+  if (publish_known_ack(o)) return;
+  const guard_verdict verdict = port_.guard(o);
+  if (!verdict.is_allowed()) return refuse_by_role(o, verdict);
+  op scoped = o;
+  std::string payload;
+  if (!verdict.scope.empty()) {
+    scoped.payload = payload = add_scope(o.subject, o.payload, scoped.header_bytes, verdict.scope);
+    if (max_payload() >= 0 && std::ssize(payload) > max_payload())
+      return refuse_by_role(o, {"the request and the role's scope exceed max_payload"});
+  }
+  if (verbose_) send_ok();
+  const bool is_taken = payload.empty() ? port_.publish(o) : port_.publish_copy(scoped);
+  if (!is_taken && !o.reply.empty() && no_responders_) answer_no_responders(o.subject, o.reply);
+}
+
+/// An answered call counts for the rate limit, as one that the API refuses does.
+void client_core::refuse_by_role(const op& o, const guard_verdict& verdict) {
+  std::string err = err_text::publish_denied(o.subject);
+  if (!verdict.lacks_subject) err += ", " + verdict.refusal;
+  if (answer_refused(o, verdict.refusal)) {
+    if (in_trace_) port_.trace_refused(err);
+    return;
+  }
+  refuse_publish(err);
+  // Only this status is an error for a request, a publish to a stream and an ack alike.
+  if (!o.reply.empty() && no_responders_) answer_no_responders(o.subject, o.reply);
+}
+
+/// The answer is not routed: the reply subject may be the reason of the refusal.
+bool client_core::answer_refused(const op& o, std::string_view why) {
+  if (o.reply.empty() || !takes_refusal_answer(o.subject)) return false;
+  const routing::subscription* const mine = subscription_for(o.reply);
+  const refusal_answer answer = answer_to_refused(o.subject, why);
+  const size_t head = answer.headers.size(), all = head + answer.body.size();
+  if (!mine || (head > 0 && !headers_)) return false;
+  std::string text(msg_line_bound(o.reply.size(), mine->sid().size(), 0), '\0');
+  text.resize(head > 0 ? write_hmsg_line(text.data(), o.reply, mine->sid(), {}, head, all)
+                       : write_msg_line(text.data(), o.reply, mine->sid(), {}, all));
+  if (verbose_) send_ok();
+  port_.send(text.append(answer.headers).append(answer.body).append("\r\n"));
+  return true;
 }
 
 /// A close without a word, as by the Go server, would take the client's subscriptions along and not tell it why.
@@ -338,11 +397,16 @@ void client_core::refuse_publish(std::string_view err) {
   send_err(err);
 }
 
-void client_core::answer_no_responders(std::string_view subject, std::string_view reply) {
+const routing::subscription* client_core::subscription_for(std::string_view reply) {
   const routing::subscription* mine = nullptr;
   subs_.for_each([&](const routing::subscription& sub) {
     if (!mine && !sub.in_queue() && port_.matches(sub, reply)) mine = &sub;
   });
+  return mine;
+}
+
+void client_core::answer_no_responders(std::string_view subject, std::string_view reply) {
+  const routing::subscription* const mine = subscription_for(reply);
   if (!mine) return;
   std::string text(no_responders_bound(subject.size(), mine->sid().size(), reply.size()), '\0');
   text.resize(write_no_responders(text.data(), reply, mine->sid(), subject));

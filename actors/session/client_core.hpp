@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/auth/request_guard.hpp"
 #include "actors/routing/subscription.hpp"
 #include "actors/session/session_terms.hpp"
 #include "actors/session/sid_table.hpp"
@@ -67,6 +68,14 @@ public:
   /// Asked only while `restrict(true)` is set.
   virtual bool may_publish(std::string_view subject) = 0;
   virtual bool may_subscribe(std::string_view subject, std::string_view queue) = 0;
+  /// Asked while `set_guarded(true)`, for a message that permissions allow. Logs a refusal.
+  virtual guard_verdict guard(const op& /*pub*/) { return {}; }
+  /// The quick way for most messages. True: `guard` would allow it as it is, and log nothing.
+  virtual bool is_cleared(const op& /*pub*/) { return false; }
+  /// The same for a plain ack of a user's own consumer: the payload to send, or nullptr.
+  virtual const scoped_ack* known_ack(std::string_view /*subject*/) { return nullptr; }
+  /// As `publish`, with a payload that is not in the input.
+  virtual bool publish_copy(const op& pub) { return publish(pub); }
   /// A CONNECT was accepted: names of the client may be shown from now on.
   virtual void connected(const connect_options& who) = 0;
   virtual void log_error(std::string_view text) = 0;
@@ -142,6 +151,8 @@ public:
   bool traced() const { return traced_; }
   /// Whether the user has permissions that must be asked for.
   void restrict(bool on) { restricted_ = on; }
+  /// Whether the user has roles, which need `restrict` too, or API calls are audited.
+  void set_guarded(bool on) { guarded_ = on; }
   /// Whether the account maps subjects.
   void map(bool on) { mapped_ = on; }
   /// Whether it is the system account, which alone may publish to the subjects of Raft groups.
@@ -194,6 +205,11 @@ private:
   void on_spaced_pub(const op& o);
   void refuse_publish(std::string_view err);
   void publish(const op& o);
+  void publish_guarded(const op& o);
+  bool publish_known_ack(const op& o);
+  void refuse_by_role(const op& o, const guard_verdict& verdict);
+  bool answer_refused(const op& o, std::string_view why);
+  const routing::subscription* subscription_for(std::string_view reply);
   void on_sub(const op& o);
   void on_unsub(const op& o);
   void on_ping(nanos now);
@@ -245,6 +261,7 @@ private:
   bool was_paced_ = false;  // since a PING was last due
   bool departed_ = false;
   bool restricted_ = false;
+  bool guarded_ = false;
   bool in_system_account_ = false;
   bool mapped_ = false;
   bool in_trace_ = false;  // the message at hand is traced

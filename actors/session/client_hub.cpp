@@ -52,8 +52,12 @@ client_hub::client_hub(caf::actor_config& cfg, std::shared_ptr<node_context> nod
 client_hub::behavior_type client_hub::make_behavior() {
   return {
     [this](const accepted_socket_ptr& socket) { adopt(*socket); },
-    [this](const node_policy_ptr& policy) { obey(policy); },
+    // nullptr: the sessions are renewed under the present one.
+    [this](const node_policy_ptr& policy) { obey(node_policy_ptr(policy ? policy : policy_)); },
     [this](const pace_producer& what) { pace_here(what.producer, what.notice); },
+    [this](const outside_question& what) {
+      ask_service(what.question, login_waiter{what.tell, [] { return false; }});
+    },
     [this](const routing::untaken_request& what) {
       if (routing::exchange* e = node_->accounts->exchange_of(home().index()))
         e->give_up_untaken(what.waiting);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/auth/signature.hpp"
+#include "actors/observe/audit.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "actors/session/client_hub.hpp"
@@ -11,6 +12,7 @@
 #include "actors/session/stages.hpp"
 #include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/client/redact.hpp"
 
 namespace troupe {
 
@@ -108,10 +110,18 @@ bool client_login::settles_later(const auth_decision& decision) {
 void client_login::warn_of_named_user(const connect_options& who, const user_rules& user) const {
   const tls_context_ptr& tls = tls_of(client_.hub().policy(), client_.kind());
   if (tls && tls->options().verify_and_map && !who.user.empty() && user.nkey.empty())
-    log::warn("User {} found in connect proto, but user required from cert", go_quote(who.user));
+    log::warn("User {} found in connect proto, but user required from cert",
+              go_quote(redact_jwts(who.user)));
 }
 
 auth_outcome client_login::admit(const auth_decision& decision) {
+  auth_outcome outcome = enter_account(decision);
+  if (!outcome.ok && observe::is_auditing())
+    client_.report.audit_login(decision.why.empty() ? outcome.err : std::string_view(decision.why));
+  return outcome;
+}
+
+auth_outcome client_login::enter_account(const auth_decision& decision) {
   client_report& report = client_.report;
   account_access& access = client_.access;
   // In the middle of a login a refusal may not tell any more whose it is.
@@ -124,9 +134,11 @@ auth_outcome client_login::admit(const auth_decision& decision) {
   if (decision.what != auth_decision::outcome::accepted) {
     client_.hub().counters().auth_errors.add(1);
     report.note_failure(decision.why);
-    if (names_post_quantum_refusal(decision.why))
+    if (decision.logs_why || names_post_quantum_refusal(decision.why))
       report.log_error("Login refused: " + decision.why);
     else report.log_debug("Login refused: " + decision.why);
+    if (decision.reason == closed_reason::identity_provider_unavailable)
+      return {.reason = decision.reason, .err = err_text::provider_unavailable};
     return {.reason = decision.reason,
             .heard_by = decision.heard_by,
             .why = decision.heard_by.empty() ? std::string() : decision.why};
@@ -181,9 +193,11 @@ bool client_login::on_verdict(const auth_decision& decision) {
 void client_login::connected(const connect_options& who) {
   client_hub& hub = client_.hub();
   const user_rules_ptr& rules = client_.access.rules();
-  if (auto told = told_login::of(who); told && rules && rules->jwt.empty() && !rules->by_callout)
+  const bool is_configured = rules && rules->jwt.empty() && !rules->by_callout && !rules->token;
+  if (auto told = told_login::of(who); told && is_configured)
     hub.remember_login(client_.report.id(), std::move(*told));
   client_.report.note_login(who);
+  if (observe::is_auditing()) client_.report.audit_login({});
   client_.protocol().follow_terms();
   if (session_events* events = hub.node().events.get())
     events->connected(client_.report.snapshot(false));
@@ -213,6 +227,7 @@ void client_login::renew() {
   if (!now) return check_again(*before);
   if (now->proxy_required && proxy_key().empty()) return end(closed_reason::proxy_required);
   if (now == before) return;
+  revoke_consumers(*before, now->roles);
   client_.access.renew_rules(std::move(now));
   follow_expiry();
   client_.follow_deadline();
@@ -220,6 +235,7 @@ void client_login::renew() {
 
 void client_login::check_again(const user_rules& before) {
   const session_ending how = auth().ending_of(before);
+  revoke_consumers(before, how.roles);
   if (how.err.empty()) return client_.close(how.reason);
   if (how.err != err_text::authorization_violation)
     return client_.protocol().end(how.err, how.reason);
@@ -233,6 +249,11 @@ void client_login::check_again(const user_rules& before) {
   if (outcome.pending) client_.update_interest();
   else if (outcome.ok) client_.access.withdraw_denied();
   else end(outcome.reason);
+}
+
+void client_login::revoke_consumers(const user_rules& before, const role_rights_ptr& now) {
+  if (before.roles && before.roles != now)
+    client_.access.account().scopes().revoke({before.identity, before.roles, now});
 }
 
 void client_login::end(closed_reason reason) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/auth/role_rights.hpp"
 #include "actors/session/node_context.hpp"
 #include "actors/session/session_terms.hpp"
 
@@ -48,9 +49,11 @@ private:
   auth_outcome check(const connect_options& who, bool& awaits);
   bool settles_later(const auth_decision& decision);
   auth_outcome admit(const auth_decision& decision);
+  auth_outcome enter_account(const auth_decision& decision);
   void warn_of_named_user(const connect_options& who, const user_rules& user) const;
   void follow_expiry();
   void check_again(const user_rules& before);
+  void revoke_consumers(const user_rules& before, const role_rights_ptr& now);
   void end(closed_reason reason);
 
   hub_client& client_;

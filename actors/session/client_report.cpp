@@ -3,14 +3,19 @@
 #include <algorithm>
 #include <optional>
 
+#include "actors/auth/request_guard.hpp"
+#include "actors/auth/role_rights.hpp"
+#include "actors/observe/audit.hpp"
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "actors/session/api_access.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
 #include "actors/session/websocket_stage.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/client/redact.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/time_text.hpp"
@@ -28,7 +33,7 @@ std::string named(const std::string& identity) {
   const size_t colon = identity.find(':');
   const std::string kind = identity.substr(0, colon);
   const char* words = kind == "nkey" ? "Nkey " : kind == "jwt" ? "JWT User " : "User ";
-  return words + go_quote(identity.substr(colon + 1));
+  return words + go_quote(redact_jwts(identity.substr(colon + 1)));
 }
 
 /// Its name, with what its token calls it where that is another.
@@ -105,7 +110,7 @@ void client_report::add_names(connect_options& to) const {
 
 void client_report::note_login(const connect_options& who) {
   note_names(who);
-  profile_->identity = identity(who);
+  profile_->identity = redact_jwts(identity(who));
 }
 
 void client_report::note_refusal(const connect_options& who) {
@@ -123,7 +128,7 @@ std::string client_report::identity(const connect_options& who) const {
   const client_profile& p = *profile_;
   const user_rules_ptr& rules = client_.access.rules();
   const bool by_token = rules && !rules->jwt.empty();
-  if (rules && rules->by_callout) return "user:" + p.user;
+  if (rules && (rules->by_callout || rules->token)) return "user:" + p.user;
   if (!who.nkey.empty()) return "nkey:" + who.nkey;
   if (!who.user.empty()) return "user:" + (by_token ? who.user : p.user);
   if (by_token) return "jwt:" + p.user;
@@ -192,9 +197,38 @@ void client_report::log_error(std::string_view text) const {
   log::error("{} - {}", label(), text);
 }
 
-void client_report::log_violation(std::string_view subject, std::string_view text) const {
-  const auto fields = log_fields(text.substr(0, text.find(" - ")), subject);
-  log::error("{} - {}", label(), text);
+void client_report::log_violation(std::string_view subject, std::string_view text,
+                                  std::string_view why) const {
+  const std::string_view kind = text.substr(0, text.find(" - "));
+  if (observe::is_auditing())
+    audit_use(kind.starts_with("Subscription") ? "subscribe" : "publish", subject,
+              why.empty() ? kind : why);
+  const auto fields = log_fields(kind, subject);
+  log::error("{} - {}{}{}", label(), text, why.empty() ? "" : ": ", why);
+}
+
+void client_report::audit_call(std::string_view subject) const {
+  if (!observe::is_auditing()) return;
+  const std::string_view action = audited_action(client_.access.shard(), subject);
+  if (!action.empty()) audit_use(action, subject, {});
+}
+
+void client_report::audit_use(std::string_view action, std::string_view subject,
+                              std::string_view why) const {
+  const std::string_view call = action_of(parse_api_subject(subject).call);
+  const user_rules_ptr& rules = client_.access.rules();
+  const std::string from = address();
+  observe::audit_event event;
+  if (rules && !rules->identity.empty()) event.identity = rules->identity;
+  else if (profile_) event.identity = profile_->identity;
+  if (rules) event.name = rules->name;
+  else if (profile_) event.name = profile_->user;
+  event.address = from;
+  if (rules || action != "login") event.account = client_.access.account().name();
+  event.action = action == "publish" && !call.empty() ? call : action;
+  event.object = subject;
+  event.refusal = why;
+  observe::audit(event);
 }
 
 void client_report::log_debug(std::string_view text) const {
@@ -283,6 +317,7 @@ observe::connection_snapshot client_report::snapshot(bool with_subs) const {
     s.issuer_key =
         rules->issuer_key.empty() && !rules->nkey.empty() ? s.account : rules->issuer_key;
     s.tags = rules->tags;
+    if (rules->roles) s.roles = rules->roles->names;
   }
   if (const tls_session* tls = client_.io.socket().tls()) {
     s.tls_version = tls->version;

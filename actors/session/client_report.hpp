@@ -65,7 +65,12 @@ public:
   std::string label() const;
   log::field_scope log_fields(std::string_view reason = {}, std::string_view subject = {}) const;
   void log_error(std::string_view text) const;
-  void log_violation(std::string_view subject, std::string_view text) const;
+  /// Also for the audit log. `why`: the right that the user's roles lack.
+  void log_violation(std::string_view subject, std::string_view text,
+                     std::string_view why = {}) const;
+  /// Audits a message that goes to the JetStream API, if its call changes something.
+  void audit_call(std::string_view subject) const;
+  void audit_login(std::string_view refusal) const { audit_use("login", {}, refusal); }
   void log_debug(std::string_view text) const;
   void log_refused(const connect_options& who) const;
   void log_ended_login() const;
@@ -100,6 +105,7 @@ private:
   client_profile& profile();
   void note_names(const connect_options& who);
   std::string identity(const connect_options& who) const;
+  void audit_use(std::string_view action, std::string_view subject, std::string_view why) const;
   void log_login_failure(const std::string& identity) const;
   void record_end(const observe::connection_snapshot& last, closed_reason reason) const;
 

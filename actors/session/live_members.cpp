@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/auth/role_subjects.hpp"
 #include "actors/routing/live_marker.hpp"
 #include "protocol/mqtt/topic.hpp"
 
@@ -22,8 +23,8 @@ struct live_marker_owner final : routing::subscriber {
 } // namespace
 
 void live_members::add(routing::shard_actor& shard, const routing::subscription& member,
-                       const permission_set* rules) {
-  update(shard, *markers_.try_emplace(&member, nullptr).first, rules);
+                       const permission_set* rules, bool has_roles) {
+  update(shard, *markers_.try_emplace(&member, nullptr).first, rules, has_roles);
 }
 
 void live_members::remove(routing::shard_actor& shard, const routing::subscription& member) {
@@ -34,13 +35,14 @@ void live_members::remove(routing::shard_actor& shard, const routing::subscripti
   if (marker) shard.unsubscribe(marker);
 }
 
-void live_members::follow_rules(routing::shard_actor& shard, const permission_set* rules) {
+void live_members::follow_rules(routing::shard_actor& shard, const permission_set* rules,
+                                bool has_roles) {
   for (auto& entry : markers_)
-    update(shard, entry, rules);
+    update(shard, entry, rules, has_roles);
 }
 
 void live_members::update(routing::shard_actor& shard, marker_table::value_type& entry,
-                          const permission_set* rules) const {
+                          const permission_set* rules, bool has_roles) const {
   static live_marker_owner owner;
   auto& [member, marker] = entry;
   std::string subject;
@@ -48,8 +50,9 @@ void live_members::update(routing::shard_actor& shard, marker_table::value_type&
   const std::string_view queue = shard.core().queue_of(*member);
   const std::string_view group = is_mqtt_ ? mqtt::share_name_of(queue) : queue;
   const bool reads_all =
-      !rules
-      || (rules->subscribes(subject, group) && !rules->needs_delivery_filter(subject, group));
+      !(has_roles && begins_with_wildcard(subject))
+      && (!rules
+          || (rules->subscribes(subject, group) && !rules->needs_delivery_filter(subject, group)));
   if (marker && !reads_all) shard.unsubscribe(std::exchange(marker, nullptr));
   else if (!marker && reads_all)
     marker = shard.subscribe(&owner, routing::with_marker_prefix(subject),

@@ -18,17 +18,18 @@ public:
 
   /// Idempotent, as `remove` is.
   void add(routing::shard_actor& shard, const routing::subscription& member,
-           const permission_set* rules);
+           const permission_set* rules, bool has_roles = false);
   /// Call it before the member is unsubscribed.
   void remove(routing::shard_actor& shard, const routing::subscription& member);
-  void follow_rules(routing::shard_actor& shard, const permission_set* rules);
+  void follow_rules(routing::shard_actor& shard, const permission_set* rules,
+                    bool has_roles = false);
 
 private:
   /// By member; nullptr while it has no marker.
   using marker_table = std::unordered_map<const routing::subscription*, routing::subscription*>;
 
   void update(routing::shard_actor& shard, marker_table::value_type& entry,
-              const permission_set* rules) const;
+              const permission_set* rules, bool has_roles) const;
 
   marker_table markers_;
   bool is_mqtt_;

@@ -3,6 +3,8 @@
 #include <charconv>
 #include <string_view>
 
+#include "actors/auth/tagged_roles.hpp"
+
 namespace troupe {
 namespace {
 
@@ -101,7 +103,7 @@ bool rate_buckets::empty() {
 tagged_rate_limit rate_limit_of_tags(std::span<const std::string> tags) {
   tagged_rate_limit out;
   for (const std::string_view tag : tags) {
-    if (!tag.starts_with("troupe.")) continue;
+    if (!tag.starts_with("troupe.") || is_role_tag(tag)) continue;
     const std::string_view key = tag.substr(0, tag.find(':'));
     std::int64_t* const to = key == "troupe.rate_msgs"    ? &out.limit.msgs
                              : key == "troupe.rate_bytes" ? &out.limit.bytes

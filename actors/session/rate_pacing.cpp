@@ -36,6 +36,7 @@ observe::incident pacing_incident(const hub_client& client) {
 /// The key of a callout's user is new for each connection, and its name need not be unique.
 std::string bucket_owner(const hub_client& client, const user_rules& user,
                          const config::rate_limit& limit) {
+  if (user.token) return user.identity;
   if (!user.by_callout) return user.name;
   return fmt::format("{} {} {}", limit.msgs, limit.bytes,
                      client.report.snapshot(false).authorized_user);

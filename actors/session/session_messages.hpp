@@ -138,6 +138,12 @@ using actor_report_ptr = std::shared_ptr<observe::actor_snapshot>;
 /// How a login that took its time ended.
 using login_verdict_ptr = std::shared_ptr<const auth_decision>;
 
+/// For a login without a connection. `tell` hears on the hub's reactor, unless the hub ends first.
+struct outside_question {
+  std::shared_ptr<const service_question> question;
+  std::function<void(auth_decision)> tell;
+};
+
 /// A step of a handshake that was done elsewhere has ended.
 struct step_done {};
 
@@ -157,6 +163,7 @@ using hub_handle = caf::typed_actor<
   caf::reacts_to<node_policy_ptr>,
   // Back-pressure from consumers on other reactors.
   caf::reacts_to<pace_producer>,
+  caf::reacts_to<outside_question>,
   // Nobody took a request of a client here, wherever it went.
   caf::reacts_to<routing::untaken_request>,
   // Servers of the cluster came or went.
@@ -198,6 +205,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::step_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::accepted_socket_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::node_policy_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::pace_producer)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::outside_question)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::untaken_request)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lame_duck_notice)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lift_rate_limits)

@@ -379,6 +379,7 @@ std::string user_info_json(const user_info& info) {
     w.member("account", info.account);
     w.member_if("account_name", info.account_name);
     w.member_if("user_name", info.user_name);
+    w.member_if("roles", info.roles);
     if (const config::permissions* p = info.permissions) {
       w.key("permissions");
       w.begin_object();

@@ -116,6 +116,7 @@ struct user_info {
   std::string user, account, account_name, user_name;
   const config::permissions* permissions = nullptr;
   int64_t expires_in_s = 0;  // 0: never
+  std::vector<std::string> roles{};
 };
 std::string user_info_json(const user_info& info);
 

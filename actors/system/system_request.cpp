@@ -21,7 +21,7 @@ struct named_call {
   system_call call;
 };
 
-constexpr std::array<named_call, 17> pages{{
+constexpr std::array<named_call, 18> pages{{
   {"IDZ", system_call::idz},
   {"STATSZ", system_call::statsz},
   {"VARZ", system_call::varz},
@@ -39,6 +39,7 @@ constexpr std::array<named_call, 17> pages{{
   {"RAFTZ", system_call::raftz},
   {"ACTORZ", system_call::actorz},  // ours
   {"STATUSZ", system_call::statusz},  // ours
+  {"LEADERZ", system_call::leaderz},  // ours
 }};
 constexpr std::array<named_call, 3> orders{{
   {"RELOAD", system_call::reload},

@@ -35,6 +35,7 @@ enum class system_call : uint8_t {
   raftz,
   actorz,
   statusz,
+  leaderz,
   // Orders to one server.
   reload,
   kick,

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/auth/callout_core.hpp"
+#include "actors/auth/role_rights.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/processors.hpp"
@@ -247,6 +248,7 @@ void system_service::serve_user_info(const work& w) {
       info.account_name = account->name_tag().empty() ? who->account : account->name_tag();
   if (rules) {
     info.user_name = rules->name_tag;
+    if (rules->roles) info.roles = rules->roles->names;
     permissions = listed_permissions(*rules);
     if (permissions) info.permissions = &*permissions;
     if (rules->expires_at_s != 0)

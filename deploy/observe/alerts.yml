@@ -290,6 +290,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A client was closed for not reading"
           runbook_url: docs/troubleshooting.md#slow_consumer
+      - alert: TroupeIssuerFailed
+        expr: troupe_problems{kind="issuer_failed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The keys of an issuer cannot be fetched"
+          runbook_url: docs/troubleshooting.md#issuer_failed
       - alert: TroupeLoginFailed
         expr: troupe_problems{kind="login_failed"} > 0
         for: 6m
@@ -430,6 +437,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: An actor failed and was restarted"
           runbook_url: docs/troubleshooting.md#actor_restarted
+      - alert: TroupeAuditLinesLost
+        expr: troupe_problems{kind="audit_lines_lost"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The audit log loses lines"
+          runbook_url: docs/troubleshooting.md#audit_lines_lost
       - alert: TroupeLogLinesLost
         expr: troupe_problems{kind="log_lines_lost"} > 0
         for: 0m

@@ -125,6 +125,7 @@ void write_connection(json_writer& w, const connection_snapshot& c, const connz_
     w.member_if("issuer_key", c.issuer_key);
     w.member_if("name_tag", c.name_tag);
     w.member_if("tags", c.tags);
+    w.member_if("roles", c.roles);
   }
   w.member_if("mqtt_client", c.mqtt_client);
   if (!c.proxy_key.empty()) {

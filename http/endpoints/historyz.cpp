@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "http/render.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 
 namespace troupe::http {
 namespace {
@@ -14,11 +15,13 @@ std::int64_t milliseconds_of(observe::wall_time time) {
 
 double in_tenths(double n) { return std::round(10 * n) / 10; }
 
+double rise_per_second(std::uint64_t from, std::uint64_t to, std::chrono::duration<double> time) {
+  return in_tenths(static_cast<double>(to - std::min(to, from)) / time.count());
+}
+
 void write_node_sample(json_writer& w, const node_sample& now, const node_sample& before) {
-  const double seconds = std::chrono::duration<double>(now.at - before.at).count();
   const auto rate = [&](const char* name, std::uint64_t node_sample::*count) {
-    const std::uint64_t more = now.*count - std::min(now.*count, before.*count);
-    w.member(name, in_tenths(static_cast<double>(more) / seconds));
+    w.member(name, rise_per_second(before.*count, now.*count, now.at - before.at));
   };
   w.begin_object();
   w.member("time", milliseconds_of(now.at));
@@ -48,11 +51,28 @@ void write_held_keys(json_writer& w, const std::vector<observe::held_key>& keys)
   w.end_array();
 }
 
+} // namespace
+
+void write_job_figures(json_writer& w, const observe::stream_snapshot& stream,
+                       const consumer_info& consumer) {
+  const auto found = stream.jobs.find(consumer.name);
+  if (found == stream.jobs.end()) return;
+  const observe::job_snapshot& jobs = found->second;
+  constexpr std::size_t longest_subject = 1024;
+  w.member_if("dead_letter", options_of(consumer.config).dead_letter.substr(0, longest_subject));
+  w.member_if("waiting_letters", jobs.waiting_letters);
+  w.member_if("stored_letters", jobs.stored_letters);
+  w.member_if("lost_letters", jobs.lost_letters);
+  w.member_if("held_keys", jobs.held_keys);
+  w.member_if("held_messages", jobs.held_messages);
+}
+
 void write_consumer_page(json_writer& w, const observe::stream_snapshot& stream,
                          const consumer_info& consumer, const std::deque<backlog_sample>& history) {
   w.key("consumer");
   write_json(w, consumer);
   w.member("leads", !stream.is_follower());
+  write_job_figures(w, stream, consumer);
   if (!stream.keys.empty()) write_held_keys(w, stream.keys);
   if (stream.oldest.sequence != 0) {
     w.key("oldest");
@@ -74,7 +94,25 @@ void write_consumer_page(json_writer& w, const observe::stream_snapshot& stream,
   w.end_array();
 }
 
-} // namespace
+void write_stream_page(json_writer& w, const observe::stream_snapshot& stream,
+                       const std::deque<stream_sample>& history) {
+  w.key("stream");
+  write_json(w, stream.info);
+  w.key("samples");
+  w.begin_array();
+  const stream_sample* before = nullptr;
+  for (const stream_sample& one : history) {
+    w.begin_object();
+    w.member("time", milliseconds_of(one.at));
+    w.member("messages", one.messages);
+    w.member("bytes", one.bytes);
+    if (before != nullptr)
+      w.member("in_msgs", rise_per_second(before->last_seq, one.last_seq, one.at - before->at));
+    w.end_object();
+    before = &one;
+  }
+  w.end_array();
+}
 
 std::string render_historyz(const std::deque<node_sample>& samples) {
   return document([&](json_writer& w) {

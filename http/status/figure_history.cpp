@@ -8,14 +8,6 @@
 namespace troupe::http {
 namespace {
 
-/// Also those of the future, after the clock was set back.
-template <class Sample>
-void keep_last_hour(std::deque<Sample>& samples, observe::wall_time now) {
-  std::erase_if(samples, [now](const Sample& one) {
-    return one.at >= now || now - one.at > figure_history::kept;
-  });
-}
-
 struct found_backlog {
   const std::string* account;
   const consumer_info* info;

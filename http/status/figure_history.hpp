@@ -53,4 +53,12 @@ private:
   std::map<consumer_name, series> consumers_;
 };
 
+/// Also those of the future, after the clock was set back.
+template <class Sample>
+void keep_last_hour(std::deque<Sample>& samples, observe::wall_time now) {
+  std::erase_if(samples, [now](const Sample& one) {
+    return one.at >= now || now - one.at > figure_history::kept;
+  });
+}
+
 } // namespace troupe::http

@@ -22,6 +22,7 @@ void add_link_traffic(link_state& link, const Connection& c) {
 template <class Connection>
 void add_link_connection(link_state& link, const Connection& c) {
   ++link.connections;
+  link.ip = c.ip;
   if (link.address.empty()) link.address = join_host_port(c.ip, c.port);
   link.start = std::max(link.start, c.start);
   link.rtt = std::max(link.rtt, c.rtt);

@@ -23,6 +23,7 @@ struct link_state {
   observe::nanoseconds rtt{0}; // the longest
   uint64_t losses = 0, pending_bytes = 0;
   uint64_t in_msgs = 0, out_msgs = 0, in_bytes = 0, out_bytes = 0;
+  std::string ip{}; // of a connection
 };
 
 /// Those that are down first.

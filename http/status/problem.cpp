@@ -117,6 +117,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"slow_consumer", "warning", "connections closed",
      "The client lost messages. Make it read faster, spread its work over a queue group, or use a "
      "stream."},
+    {"issuer_failed", "warning", "fetches failed",
+     "Check the issuer, its `url` and its certificate. The last keys serve for 24 hours, but not "
+     "after a restart of this server."},
     {"login_failed", "warning", "logins refused",
      "Correct the credentials of the client at that address, or block the address if it is not "
      "yours."},
@@ -142,7 +145,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Start or repair the application that reads it, or delete the consumer if it is no longer "
      "needed."},
     {"consumer_lagging", "warning", "",
-     "Add workers, fetch larger batches, or raise `max_ack_pending`."},
+     "Add workers, fetch larger batches, or raise `max_ack_pending`. With `troupe.order_by`, "
+     "look for a busy or stuck key first."},
     {"acks_dropped", "warning", "acks dropped",
      "Their messages may be delivered again. Check the load of the disk, or lower "
      "`max_ack_pending`."},
@@ -170,6 +174,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"actor_restarted", "warning", "restarts",
      "Read the log around that time. Report it as a defect unless the machine ran out of a "
      "resource."},
+    {"audit_lines_lost", "warning", "lines lost",
+     "Free space on the disk of the audit file, or move the file to a faster one and reload."},
     {"log_lines_lost", "warning", "lines lost",
      "Check the log's disk or syslog server. Switch `trace` off, or narrow it with "
      "`trace_connections`."},

@@ -53,6 +53,7 @@ enum class problem_kind : uint8_t {
   link_closed,
   client_lagging,
   slow_consumer,
+  issuer_failed,
   login_failed,
   tls_failed,
   certificate_expiring,
@@ -73,6 +74,7 @@ enum class problem_kind : uint8_t {
   mqtt_store,
   descriptors_low,
   actor_restarted,
+  audit_lines_lost,
   log_lines_lost,
 };
 inline constexpr size_t problem_kind_count = static_cast<size_t>(problem_kind::log_lines_lost) + 1;

@@ -130,6 +130,11 @@ private:
   void check_incidents() {
     using event = observe::incident_kind;
     const observe::incident_table& all = node_.process.incidents;
+    for (const auto& e : all[event::audit_lines_lost].entries)
+      add_incident(kind::audit_lines_lost, e, "The audit log loses lines");
+    for (const auto& e : all[event::issuer_failed].entries)
+      add_incident(kind::issuer_failed, e,
+                   "The keys of issuer " + go_quote(e.reason) + " cannot be fetched");
     for (const auto& e : all[event::login_failed].entries)
       add_incident(kind::login_failed, e,
                    e.user.empty() ? "Logins without a user fail"

@@ -83,6 +83,7 @@ void status_board::take_sample(const survey& taken) {
   if (taken.jetstream) sample.stored = taken.jetstream->storage + taken.jetstream->memory;
   const std::lock_guard lock(figures_mutex_);
   figures_.add(sample, taken.jetstream.get());
+  if (taken.jetstream) streams_.add(*taken.jetstream, taken.at);
 }
 
 std::deque<node_sample> status_board::node_history() const {
@@ -94,6 +95,12 @@ std::deque<backlog_sample>
 status_board::backlog_of(const figure_history::consumer_name& consumer) const {
   const std::lock_guard lock(figures_mutex_);
   return figures_.backlog_of(consumer);
+}
+
+std::deque<stream_sample>
+status_board::samples_of(const stream_history::stream_name& stream) const {
+  const std::lock_guard lock(figures_mutex_);
+  return streams_.samples_of(stream);
 }
 
 std::chrono::nanoseconds status_board::reuse_time(const survey& taken) {

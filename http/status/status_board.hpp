@@ -10,6 +10,7 @@
 #include "http/process_usage.hpp"
 #include "http/status/figure_history.hpp"
 #include "http/status/problem_history.hpp"
+#include "http/status/stream_history.hpp"
 #include "http/status/survey.hpp"
 
 namespace troupe::http {
@@ -36,9 +37,10 @@ public:
   /// A survey is reused for a time that grows with the node, up to `survey_interval`, so its cost
   /// does not depend on the number of viewers.
   std::shared_ptr<const node_status> current(observe::wall_time now);
-  /// These two do not wait for a survey.
+  /// These three do not wait for a survey.
   std::deque<node_sample> node_history() const;
   std::deque<backlog_sample> backlog_of(const figure_history::consumer_name& consumer) const;
+  std::deque<stream_sample> samples_of(const stream_history::stream_name& stream) const;
 
 private:
   void take_sample(const survey& taken);
@@ -51,8 +53,9 @@ private:
   std::shared_ptr<const node_status> latest_;
   std::chrono::steady_clock::time_point fresh_until_;
   usage_meter usage_;
-  mutable std::mutex figures_mutex_; // to change `figures_` take both, to read it one
+  mutable std::mutex figures_mutex_; // to change the next two take both, to read them one
   figure_history figures_;
+  stream_history streams_;
 };
 
 } // namespace troupe::http

@@ -6,6 +6,7 @@
 
 #include "config/version.hpp"
 #include "http/render.hpp"
+#include "http/status/dashboard_address.hpp"
 #include "http/status/migration_status.hpp"
 #include "protocol/json/value.hpp"
 
@@ -24,28 +25,6 @@ void write_problem_counts(json_writer& w, const problem_counts& counts) {
   }
   w.end_object();
   w.member("status", worst.empty() ? "ok" : worst);
-}
-
-void write_problem(json_writer& w, const problem& p, wall_time now) {
-  const problem_kind_info& kind = info_of(p.kind);
-  w.begin_object();
-  w.member("kind", kind.name);
-  w.member("severity", kind.severity);
-  w.member("title", p.title);
-  w.member("reason", p.reason);
-  w.member("advice", kind.advice);
-  w.member("since", format_time(std::chrono::floor<std::chrono::seconds>(p.since)));
-  w.member("last", format_time(std::chrono::floor<std::chrono::seconds>(p.last)));
-  w.member("age", format_uptime(std::max(now - p.since, nanoseconds{})));
-  w.member_if("count", p.count);
-  w.member_if("counts", kind.counts);
-  w.member_if("account", p.account);
-  w.member_if("user", p.user);
-  w.member_if("cid", p.cid);
-  w.member_if("stream", p.stream);
-  w.member_if("consumer", p.consumer);
-  w.member_if("link", p.link);
-  w.end_object();
 }
 
 void write_problems(json_writer& w, const node_status& status, wall_time now) {
@@ -80,6 +59,7 @@ void write_status_identity(json_writer& w, const statusz_view& view) {
   w.member("tls", node.tls_cert_not_after.has_value());
   w.member("lame_duck", node.lame_duck);
   w.member("system_account", node.system_account);
+  write_monitor_address(w, node);
 }
 
 template <class Traffic>
@@ -205,14 +185,40 @@ void write_status_peers(json_writer& w, const statusz_view& view) {
     w.begin_object();
     w.member("server_name", link.peer);
     const auto answer = view.peer_answers.find(link.server_id);
-    if (answer != view.peer_answers.end()) write_peer_figures(w, answer->second);
-    else w.member("status", link.connections == 0 ? "down" : "no answer");
+    if (answer == view.peer_answers.end()) {
+      w.member("status", link.connections == 0 ? "down" : "no answer");
+    } else {
+      write_peer_figures(w, answer->second);
+      w.member_if("dashboard", dashboard_address(answer->second, link));
+    }
     w.end_object();
   }
   w.end_array();
 }
 
 } // namespace
+
+void write_problem(json_writer& w, const problem& p, wall_time now) {
+  const problem_kind_info& kind = info_of(p.kind);
+  w.begin_object();
+  w.member("kind", kind.name);
+  w.member("severity", kind.severity);
+  w.member("title", p.title);
+  w.member("reason", p.reason);
+  w.member("advice", kind.advice);
+  w.member("since", format_time(std::chrono::floor<std::chrono::seconds>(p.since)));
+  w.member("last", format_time(std::chrono::floor<std::chrono::seconds>(p.last)));
+  w.member("age", format_uptime(std::max(now - p.since, nanoseconds{})));
+  w.member_if("count", p.count);
+  w.member_if("counts", kind.counts);
+  w.member_if("account", p.account);
+  w.member_if("user", p.user);
+  w.member_if("cid", p.cid);
+  w.member_if("stream", p.stream);
+  w.member_if("consumer", p.consumer);
+  w.member_if("link", p.link);
+  w.end_object();
+}
 
 void write_peer_figures(json_writer& w, std::string_view answer) {
   // Our name, and the place in nats-server's STATSZ.

@@ -33,8 +33,10 @@ struct statusz_view {
 };
 std::string render_statusz(const statusz_options& options, const statusz_view& view);
 
-/// Members for another server's answer to STATUSZ or STATSZ. Only numbers pass: this port has no
-/// login, and must not show the clients of a server whose own port is closed.
+void write_problem(json_writer& w, const problem& p, observe::wall_time now);
+
+/// Members for another server's answer to STATUSZ or STATSZ. Only numbers pass: this port may have
+/// no login, and must not show the clients of a server whose own port is closed.
 void write_peer_figures(json_writer& w, std::string_view answer);
 
 } // namespace troupe::http

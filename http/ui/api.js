@@ -2,6 +2,7 @@
 import { withQuery } from "./dom.js";
 import { duration } from "./format.js";
 import { ratesOf, withTraffic } from "./rates.js";
+import { codeOf, send, textOf } from "./session.js";
 
 /**
  * @typedef {{in_msgs: number, out_msgs: number, in_bytes: number, out_bytes: number, rates?: import("./rates.js").Rates}} Traffic
@@ -10,7 +11,7 @@ import { ratesOf, withTraffic } from "./rates.js";
  *   consumer?: string, link?: string}} Problem
  * @typedef {Traffic & {connections: number, subscriptions: number, slow_consumers: number, mem: number, cpu: number,
  *   problem_counts: Record<string, number>}} Figures
- * @typedef {Partial<Figures> & {server_name: string, status: string, release?: string, routes?: string[]}} Peer
+ * @typedef {Partial<Figures> & {server_name: string, status: string, release?: string, routes?: string[], dashboard?: string}} Peer
  * @typedef {{name: string, release?: string, level?: number, up: boolean}} Member
  * @typedef {{level: number, members: Member[],
  *   upgrade?: {level: number, enables: string[], obstacle?: string}}} Releases
@@ -35,20 +36,26 @@ import { ratesOf, withTraffic } from "./rates.js";
  *   sent: {msgs: number, bytes: number}, received: {msgs: number, bytes: number}} & Traffic} Account
  * @typedef {{leader?: string, leader_since?: string, raft_group?: string,
  *   replicas?: {name: string, current: boolean, offline?: boolean, lag?: number}[]}} Group
- * @typedef {{account: string, name: string, stream_name: string, paused?: boolean, runsOn?: string, num_pending: number,
+ * @typedef {{name: string, stream_name: string, ts: string, paused?: boolean, num_pending: number,
  *   num_ack_pending: number, num_redelivered: number, num_waiting: number, ack_floor: Position, delivered: Position, cluster?: Group,
- *   rate?: number, trouble?: string,
  *   config: {deliver_subject?: string, filter_subject?: string, filter_subjects?: string[], max_ack_pending?: number, ack_policy: string,
- *   ack_wait?: number, backoff?: number[], metadata?: Record<string, string>}}} Consumer
+ *   ack_wait?: number, backoff?: number[], pause_until?: string, metadata?: Record<string, string>}}} Consumer
+ * @typedef {{dead_letter?: string, waiting_letters?: number, stored_letters?: number, lost_letters?: number, held_keys?: number, held_messages?: number}} Jobs
+ * @typedef {Jobs & Partial<Consumer> & {account: string, stream_name: string, name: string, server?: string, runsOn?: string, stale?: boolean,
+ *   trouble?: string, offline?: string, max_ack_pending?: number, push?: boolean, filter?: string, rate?: number}} Backlog
+ * @typedef {{name: string, state: string, age_ms?: number}} Reporter
+ * @typedef {{consumers: Backlog[], total: number, servers: Reporter[], complete: boolean, missing_total: number,
+ *   missing: {account: string, stream: string, server?: string, consumers?: number}[]}} Backlogs
+ * @typedef {{server: Reporter, report?: Partial<ConsumerPage> & {problems: Problem[], stream?: Omit<Stream, "account" | "name">}}} LeaderPage
  * @typedef {{stream_seq: number, consumer_seq: number, last_active?: string}} Position
  * @typedef {{key: string, waiting: number, seq: number, deliveries: number}} HeldKey
- * @typedef {{consumer: Consumer, leads: boolean, keys?: HeldKey[], oldest?: {seq: number, time?: string}, samples: Record<string, number>[]}} ConsumerPage
+ * @typedef {Jobs & {consumer: Consumer, leads: boolean, keys?: HeldKey[], oldest?: {seq: number, time?: string}, samples: Record<string, number>[]}} ConsumerPage
  * @typedef {{name: string, account?: string, lag?: number, active?: number, filter_subject?: string, external?: {api: string},
  *   error?: {description: string}}} Origin
  * @typedef {{account: string, name: string, subjects: string[], storage: string, leader?: string, servers: {name: string, offline?: boolean}[],
  *   messages?: number, bytes?: number, consumers?: number}} Placed
  * @typedef {{server: string, role: string, state: string, lag?: number, isHere: boolean}} Replica
- * @typedef {{account: string, name: string, offline?: string, cluster?: Group, placed?: Placed, consumer_detail?: Consumer[],
+ * @typedef {{account: string, name: string, offline?: string, cluster?: Group, placed?: Placed,
  *   config?: StreamConfig, state?: StreamState, mirror?: Origin, sources?: Origin[], rate?: number}} Stream
  * @typedef {{subjects?: string[], storage: string, retention: string, discard: string, max_msgs: number, max_bytes: number, max_age: number,
  *   max_msgs_per_subject: number, num_replicas: number, mirror?: Origin, sources?: Origin[]}} StreamConfig
@@ -63,14 +70,14 @@ import { ratesOf, withTraffic } from "./rates.js";
  * @typedef {import("./dom.js").Values} Values
  */
 
-const timeoutMs = 15000;
-
 /** @param {string} page @param {Values} query */
 async function get(page, query = {}) {
-  const answer = await fetch(withQuery(page, query), { signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
-  if (answer.status === 404 && page === "consumerz") return undefined;
-  if (!answer.ok) throw new Error(`/${page}: ${(await answer.text()).slice(0, 200).trim()}`);
-  return answer.json();
+  try {
+    return await send(withQuery(page, query));
+  } catch (error) {
+    if (codeOf(error) === 404 && ["consumerz", "leaderz"].includes(page)) return undefined;
+    throw codeOf(error) ? new Error(`/${page}: ${textOf(error)}`) : error;
+  }
 }
 
 /** @template {{rtt?: string, uptime?: string, idle?: string}} T @param {T} row */
@@ -89,6 +96,9 @@ export const history = async () => (await get("historyz")).samples;
 
 /** Nothing if there is none. @param {Values} query @returns {Promise<ConsumerPage | undefined>} */
 export const consumer = (query) => get("consumerz", query);
+
+/** A stream or consumer as its leader sees it; nothing if there is none. @param {Values} query @returns {Promise<LeaderPage | undefined>} */
+export const fromLeader = (query) => get("leaderz", query);
 
 /** @returns {Promise<Link[]>} */
 export async function links() {
@@ -168,12 +178,17 @@ export function originsOf(s) {
   return [...(mirror ? [mirror] : []), ...sources].map((one) => ({ ...one, account: s.account }));
 }
 
-/** @param {Consumer} c @param {string} account @param {string | undefined} runsOn @param {Status} of @returns {Consumer} */
-export const consumerRow = (c, account, runsOn, of) => ({ ...c, account, runsOn,
-  rate: ratesOf(`consumer ${c.name} ${c.stream_name} ${account}`, { n: c.delivered.consumer_seq }).n,
-  trouble: of.problems.find((p) => p.consumer === c.name && p.stream === c.stream_name && p.account === account)?.kind });
+/** The API's info as a row of /backlogz. @param {Consumer} c @param {string} account @returns {Backlog} */
+export const backlogOf = (c, account) => ({ ...c, account, push: Boolean(c.config.deliver_subject), max_ack_pending: c.config.max_ack_pending,
+  filter: c.config.filter_subject ?? c.config.filter_subjects?.join(", "), dead_letter: c.config.metadata?.["troupe.dead_letter"] });
 
-/** The largest backlog first. `runsOn` is set for those that run elsewhere: only that server counts their backlog. @param {Stream[]} all @param {Status} of */
-export const consumersOf = (all, of) => all.flatMap((s) => (s.consumer_detail ?? [])
-  .map((c) => consumerRow(c, s.account, isFollower(s) ? s.cluster?.leader ?? "no server" : undefined, of)))
-  .sort((a, b) => b.num_pending - a.num_pending);
+/** The rate goes by the leader's clock, since its counts are reused. @param {Backlog} c @param {Status} of @returns {Backlog} */
+export const consumerRow = (c, of) => ({ ...c, runsOn: c.server === of.server_name ? undefined : c.server,
+  rate: c.ts && !c.stale ? ratesOf(`consumer ${c.name} ${c.stream_name} ${c.account}`, { n: c.delivered?.consumer_seq }, Date.parse(c.ts)).n : undefined });
+
+/** The consumers of the whole cluster: those in trouble first, then by backlog. @param {Status} of @param {Values} query @returns {Promise<Backlogs>} */
+export async function backlogs(of, query) {
+  /** @type {Backlogs} */
+  const page = await get("backlogz", { limit: 1000, ...query });
+  return { ...page, consumers: page.consumers.map((c) => consumerRow(c, of)) };
+}

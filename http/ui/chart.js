@@ -1,5 +1,5 @@
 // A line chart over time, with axes and the latest values.
-import { chip, el, svg } from "./dom.js";
+import { chip, el, heading, svg } from "./dom.js";
 import { bytes, clock } from "./format.js";
 
 /**
@@ -20,7 +20,7 @@ function axisEnd(max, binary) {
 }
 
 /** @param {Chart} spec @param {Sample[]} all @param {number} spanMs */
-export function chart({ title, format, series }, all, spanMs) {
+function chart({ title, format, series }, all, spanMs) {
   const end = all[all.length - 1].time;
   const samples = all.filter((s) => s.time >= end - spanMs);
   const max = axisEnd(Math.max(2, ...samples.flatMap((s) => series.map(([field]) => s[field] || 0))), format === bytes);
@@ -51,9 +51,11 @@ export function chart({ title, format, series }, all, spanMs) {
     svg("svg", { viewBox: `0 0 ${width} ${height}`, role: "img", "aria-label": `${title}: ${legend.join(", ")}` }, ...parts));
 }
 
-/** The time that the charts of a view show, and the chips that choose it. @param {import("./table.js").Place} place @param {Sample[]} all */
-export function spanChips({ view, params }, all) {
+/** With the chips that choose their time. @param {import("./table.js").Place} place @param {string} title @param {Chart[]} specs @param {Sample[]} all */
+export function chartSection({ view, params }, title, specs, all) {
   const spans = [5, 15, 60];
   const minutes = spans.find((n) => n === Number(params.minutes)) ?? spans.find((n) => all[all.length - 1].time - all[0].time <= n * 60e3) ?? 60;
-  return { minutes, chips: spans.map((n) => chip(`${n} min`, view, { ...params, minutes: n }, n === minutes)) };
+  return el("section", {},
+    el("div", { class: "heading" }, heading(title), ...spans.map((n) => chip(`${n} min`, view, { ...params, minutes: n }, n === minutes))),
+    el("div", { class: "charts" }, ...specs.map((one) => chart(one, all, minutes * 60e3))));
 }

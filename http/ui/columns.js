@@ -4,7 +4,7 @@ import { bytes, count, duration, moment, percent, span, whole } from "./format.j
 import { sum } from "./rates.js";
 
 /**
- * @import {Account, Connection, Consumer, Link, Origin, Peer, Replica, Route, Session, Stream, Subscription, Traffic} from "./api.js"
+ * @import {Account, Backlog, Connection, Link, Origin, Peer, Replica, Route, Session, Stream, Subscription, Traffic} from "./api.js"
  * @import {Column} from "./table.js"
  * @typedef {{account?: string, subject: string, subscribers: number, queues: Set<string>, msgs: number, rate?: number, isFolded: boolean}} Subject
  */
@@ -161,22 +161,35 @@ export const replicas = [
   { title: "Entries behind", value: (r) => r.lag, format: whole },
 ];
 
-/** @param {Consumer} c */
-export const consumerState = (c) => [c.config.deliver_subject ? "push" : "pull", c.paused && "paused", c.runsOn && `on ${c.runsOn}`,
-  c.trouble?.replace("consumer_", "").replaceAll("_", " ")].filter(Boolean).join(", ");
+/** @param {Backlog} c */
+export const consumerState = (c) => [c.offline ? `offline: ${c.offline}` : c.push ? "push" : "pull", c.paused && "paused", c.runsOn && `on ${c.runsOn}`,
+  !c.offline && c.trouble?.replace("consumer_", "").replaceAll("_", " "), c.stale && "old figures"].filter(Boolean).join(", ");
 
-/** @type {Column<Consumer>[]} */
+/** @type {Column<import("./api.js").Backlogs["missing"][number]>[]} */
+export const uncounted = [
+  { title: "Stream", value: (s) => s.stream, to: (s) => ["stream", { acc: s.account, name: s.stream }] }, account,
+  { title: "Last leader", value: (s) => s.server },
+  { title: "Consumers", value: (s) => s.consumers, format: whole },
+];
+
+/** Shown if some consumer has any. @type {Column<Backlog>[]} */
+export const jobs = [
+  { title: "Letters waiting", value: (c) => c.waiting_letters, format: whole, hot: (c) => c.waiting_letters },
+  { title: "Held by keys", value: (c) => c.held_messages, format: whole, to: (c) => ["consumer", { acc: c.account, stream: c.stream_name, name: c.name }] },
+];
+
+/** @type {Column<Backlog>[]} */
 export const consumers = [
   { title: "Consumer", value: (c) => c.name, wrap: true, to: (c) => ["consumer", { acc: c.account, stream: c.stream_name, name: c.name }] },
   { title: "Stream", minor: true, value: (c) => c.stream_name, to: (c) => ["stream", { acc: c.account, name: c.stream_name }] }, account,
-  { title: "Unprocessed", value: (c) => (c.runsOn ? undefined : c.num_pending), format: whole, hot: (c) => c.trouble },
-  { title: "State", value: consumerState, hot: (c) => c.trouble },
-  { title: "Filter", minor: true, value: (c) => c.config.filter_subject ?? c.config.filter_subjects?.join(", ") },
+  { title: "Unprocessed", value: (c) => c.num_pending, format: whole, hot: (c) => c.trouble },
+  { title: "State", value: consumerState, wrap: true, hot: (c) => c.trouble ?? c.offline ?? c.stale },
+  { title: "Filter", minor: true, value: (c) => c.filter },
   { title: "Out/s", value: (c) => c.rate, format: count },
-  { title: "Awaiting ack", value: (c) => c.num_ack_pending, format: whole, hot: (c) => c.num_ack_pending === c.config.max_ack_pending },
-  { title: "Redelivered", value: (c) => (c.runsOn ? undefined : c.num_redelivered), format: whole, hot: (c) => c.num_redelivered },
-  { title: "Pulls", value: (c) => (c.runsOn ? undefined : c.num_waiting), format: whole },
-  { title: "Ack floor", value: (c) => c.ack_floor.stream_seq, format: whole },
+  { title: "Awaiting ack", value: (c) => c.num_ack_pending, format: whole, hot: (c) => c.num_ack_pending && c.num_ack_pending === c.max_ack_pending },
+  { title: "Redelivered", value: (c) => c.num_redelivered, format: whole, hot: (c) => c.num_redelivered },
+  { title: "Pulls", value: (c) => c.num_waiting, format: whole },
+  { title: "Ack floor", value: (c) => c.ack_floor?.stream_seq, format: whole },
 ];
 
 /** @type {Column<Link>[]} */

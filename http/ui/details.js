@@ -4,7 +4,7 @@ import * as columns from "./columns.js";
 import { accountLink, badge, copyable, facts, heading, link, note } from "./dom.js";
 import { bytes, moment, shortKey, volume, whole } from "./format.js";
 import { streamsPause } from "./lists.js";
-import { problemsOf } from "./problems.js";
+import { dashboardLink, problemsOf } from "./problems.js";
 import { listing, pageSize, table } from "./table.js";
 
 /** @import {Load} from "./lists.js" */
@@ -76,6 +76,7 @@ export async function subject(place) {
 export async function peerLink({ params: { name = "" }, status }) {
   const all = await api.links();
   const links = all.filter((l) => l.peer === name);
+  const dashboard = status.peers.find((peer) => peer.server_name === name)?.dashboard;
   const routes = links.some((l) => l.kind === "route") ? (await api.routes()).filter((r) => r.remote_name === name) : [];
   return {
     nodes: [heading(`Link to ${shortKey(name)}`), problemsOf(status, (p) => p.link === name),
@@ -84,7 +85,8 @@ export async function peerLink({ params: { name = "" }, status }) {
         ["Kind", l.kind], ["State", badge(l.state, l.connections > 0 ? "ok" : "critical")], ["Address", copyable(l.address)],
         ["Server id", copyable(l.server_id)], ["Account", accountLink(l.account)], ["Up", l.uptime], ["Round trip", l.rtt],
         ["Received", volume(l.in_msgs, l.in_bytes)], ["Sent", volume(l.out_msgs, l.out_bytes)], ["Pending", bytes(l.pending_bytes)],
-        ["Connections lost", l.losses], ["Last error", l.last_error]])]),
+        ["Connections lost", l.losses], ["Last error", l.last_error],
+        ["Dashboard", l.kind === "route" && dashboard && dashboardLink(dashboard, status, name)]])]),
       ...(routes.length > 0 ? [heading("Connections"), table(columns.routes, routes)] : [])],
     pauseMs: Math.max(5 * all.length, ...routes.map((r) => r.subscriptions / 10)),
   };

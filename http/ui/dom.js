@@ -45,6 +45,9 @@ export function update(parent, children) {
 function updateElement(node, next) {
   for (const name of node.getAttributeNames()) if (name !== "open" && !next.hasAttribute(name)) node.removeAttribute(name);
   for (const { name, value } of next.attributes) if (node.getAttribute(name) !== value) node.setAttribute(name, value);
+  if (node instanceof HTMLButtonElement && next instanceof HTMLButtonElement) node.onclick = next.onclick;
+  if (node instanceof HTMLFormElement && next instanceof HTMLFormElement) node.onsubmit = next.onsubmit;
+  if (node instanceof HTMLInputElement && next instanceof HTMLInputElement) node.value = next.value;
   update(node, [...next.childNodes]);
 }
 
@@ -83,8 +86,34 @@ export async function copy(button) {
     getSelection()?.selectAllChildren(button.previousSibling ?? button);
     done = document.execCommand("copy");
   }
-  byId("toast").textContent = done ? "Copied" : "Selected: press Ctrl+C to copy";
-  setTimeout(() => byId("toast").replaceChildren(), 2000);
+  toast(done ? "Copied" : "Selected: press Ctrl+C to copy");
+}
+
+let toastTimer = 0;
+
+/** @param {string} text */
+export function toast(text) {
+  byId("toast").textContent = text;
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => byId("toast").replaceChildren(), 4000);
+}
+
+/** @param {string} text @param {() => unknown} onclick @returns {Element} */
+export const button = (text, onclick, style = "") => Object.assign(el("button", { type: "button", class: `action ${style}` }, text), { onclick });
+
+/** @param {string} label @param {Values} attributes */
+export const field = (label, attributes) =>
+  el("label", {}, label, el("input", { autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...attributes }));
+
+/** @param {Values} attributes @param {(values: Record<string, string>) => unknown} submit @param {Child[]} children */
+export function form(attributes, submit, ...children) {
+  const node = /** @type {HTMLFormElement} */ (el("form", attributes, ...children));
+  node.onsubmit = (event) => {
+    event.preventDefault();
+    const values = new FormData(/** @type {HTMLFormElement} */ (event.target)); // `update` may have moved this handler
+    submit(Object.fromEntries([...values].map(([name, value]) => [name, String(value)])));
+  };
+  return node;
 }
 
 /** @param {Child} text */

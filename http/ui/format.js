@@ -36,8 +36,11 @@ export const shortKey = (name) => (/^[A-Z2-7]{56}$/.test(name) ? `${name.slice(0
 /** @param {number} n */
 export const perSecond = (n) => count(n) + "/s";
 
+/** @param {number} n @param {string} noun */
+export const counted = (n, noun) => `${whole(n)} ${noun}${n === 1 ? "" : "s"}`;
+
 /** @param {number} msgs @param {number} size */
-export const volume = (msgs, size) => `${whole(msgs)} ${msgs === 1 ? "message" : "messages"}, ${bytes(size)}`;
+export const volume = (msgs, size) => `${counted(msgs, "message")}, ${bytes(size)}`;
 
 /** @type {[ms: number, name: string][]} */
 const timeUnits = [[86400e3, "d"], [3600e3, "h"], [60e3, "min"], [1e3, "s"]];

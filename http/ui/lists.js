@@ -1,9 +1,10 @@
 // The views that list things of one kind.
 import * as api from "./api.js";
 import * as columns from "./columns.js";
-import { note } from "./dom.js";
+import { el, heading, note } from "./dom.js";
 import { drawing } from "./drawing.js";
-import { bytes, whole } from "./format.js";
+import { bytes, counted, span, whole } from "./format.js";
+import { banner } from "./problems.js";
 import { ratesOf } from "./rates.js";
 import { listing, offsetOf, pageSize, pager, systemLast, table } from "./table.js";
 import { flattened, treeRows } from "./tree.js";
@@ -21,7 +22,7 @@ export const streamsPause = ({ jetstream }) => (jetstream ? 10 * (jetstream.stre
 
 /** For a server without JetStream. @param {api.Status} status */
 function whereStreamsAre({ cluster, jetstream_peers: peers }) {
-  if (peers) return `JetStream runs on ${peers.join(", ")}. Clients of this server use it; the streams are on the dashboard there.`;
+  if (peers) return `JetStream runs on ${peers.join(", ")}. Clients of this server use it; Consumers lists its backlogs, and the streams are on the dashboard there.`;
   return cluster ? "No connected server of this cluster has JetStream. If one had it, check whether it is down."
     : "JetStream is off. Start the server with -js to store messages.";
 }
@@ -102,11 +103,30 @@ export async function streams(place) {
   return { nodes: [...listing(columns.streams, rows, place), storageNote(place.status, scope)], pauseMs: streamsPause(place.status) + rows.length };
 }
 
+/** @type {Record<string, string>} */
+const reporterStates = { waiting: "has been asked", "no answer": "does not answer", down: "is down", unsupported: "runs a release that sends no figures",
+  "login required": "sends figures only to servers with a monitoring login", "too large": "has a report that is too large to send" };
+
+/** Why a server's figures are old or missing. @param {api.Reporter} server */
+export function reporterText({ name, state, age_ms: age = 0 }) {
+  if (state === "no leader") return "No leader is in reach.";
+  return state === "stale" ? `The figures of ${name} are ${span(age)} old.` : `Server ${name} ${reporterStates[state] ?? state}.`;
+}
+
+/** @param {api.Backlogs} page @param {import("./table.js").Place} place */
+export function backlogListing({ consumers: rows, total, servers, complete, missing, missing_total: missed }, place) {
+  const title = missed > 0 ? `The consumers of ${counted(missed, "stream")} are not listed` : "Some figures are old or missing";
+  return [el("div", { id: "incomplete" }, !complete && servers.length > 0 && banner("warning", title, servers.filter((s) => s.state !== "ok").map(reporterText).join(" "))),
+    ...listing([...columns.consumers, ...columns.jobs.filter((c) => rows.some(c.value))], rows, place),
+    total > rows.length && note(`From the first ${whole(rows.length)} of ${whole(total)}, by problems and backlog. The search in Consumers covers all.`),
+    ...(missing.length > 0 && place.view === "consumers" ? [heading("Not listed"), table(columns.uncounted, missing)] : [])];
+}
+
 /** @type {Load} */
 export async function consumers(place) {
-  const rows = api.consumersOf(await api.streams({ acc: place.params.acc, consumers: 1 }), place.status);
-  const scope = "Listed are the consumers of streams with a replica here; the backlog shows on the stream's leader.";
-  return { nodes: [...listing(columns.consumers, rows, place), storageNote(place.status, scope)], pauseMs: streamsPause(place.status) };
+  const page = await api.backlogs(place.status, { acc: place.params.acc, search: place.params.q });
+  const scope = "Listed are the consumers of the whole cluster, as their leaders count.";
+  return { nodes: [...backlogListing(page, place), storageNote(place.status, scope)], pauseMs: page.total / 10 + page.consumers.length };
 }
 
 /** @type {Load} */

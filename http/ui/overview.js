@@ -1,5 +1,5 @@
 // The first view: problems, figures, the cluster and charts from /statusz, then the connections.
-import { chart, spanChips } from "./chart.js";
+import { chartSection } from "./chart.js";
 import * as columns from "./columns.js";
 import { copyable, el, facts, note } from "./dom.js";
 import { bytes, count, duration, moment, percent, whole } from "./format.js";
@@ -42,7 +42,6 @@ function tiles(s) {
 /** @param {import("./table.js").Place} place */
 function charts(place) {
   const { status } = place;
-  const { minutes, chips } = spanChips(place, samples);
   /** @type {import("./chart.js").Chart[]} */
   const all = [
     { title: "Messages/s", format: count, series: [["in_msgs", "in"], ["out_msgs", "out"]] },
@@ -53,9 +52,7 @@ function charts(place) {
     status.jetstream ? { title: "Stored in streams", format: bytes, series: [["stored", ""]] }
       : { title: "Subscriptions", format: count, series: [["subscriptions", ""]] },
   ];
-  return el("section", {},
-    el("div", { class: "heading" }, el("h2", {}, "History"), ...chips),
-    el("div", { class: "charts" }, ...all.map((one) => chart(one, samples, minutes * 60e3))));
+  return chartSection(place, "History", all, samples);
 }
 
 /** @param {Status["jetstream"]} js */

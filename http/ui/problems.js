@@ -8,8 +8,17 @@ import { duration, moment, shortKey, whole } from "./format.js";
 const mostUnfolded = matchMedia("(max-width: 44rem)").matches ? 1 : 3;
 const linkKinds = ["link_down", "link_lost", "link_closed", "jetstream_peer_down"];
 
-/** @param {Peer} node */
-export const problemCount = (node) => Object.values(node.problem_counts ?? {}).reduce((a, b) => a + b, 0);
+/** @param {Status} status */
+const unlistedCount = (status) => Math.max(0, Object.values(status.problem_counts).reduce((a, b) => a + b, 0) - status.problems.length);
+
+/** As many as there are cards. @param {Status} status */
+export const problemCount = (status) => new Set(status.problems.map((p) => causeOf(p, status.problems))).size + unlistedCount(status);
+
+/** Plain text if that server has told no address. @param {string} text @param {Status} status @param {string} server */
+export function dashboardLink(text, status, server, hash = "") {
+  const address = status.peers.find((peer) => peer.server_name === server)?.dashboard ?? "";
+  return /^https?:/.test(address) ? el("a", { href: address + hash, rel: "noreferrer" }, text) : text;
+}
 
 /** @param {Problem} p */
 function linksOf(p) {
@@ -38,9 +47,9 @@ function card([p, ...effects], resolved = false) {
       ["Also", effects.map((one) => one.title).join("\n")], ["See", linksOf(p)]], ""));
 }
 
-/** @param {string} tone @param {string} title @param {string} text */
-const banner = (tone, title, text) => el("article", { class: "card problem " + tone },
-  el("div", { class: "head" }, badge(tone, ""), el("h3", {}, title), el("span", { class: "note" }, text)));
+/** @param {string} tone @param {string} title @param {import("./dom.js").Child[]} text */
+export const banner = (tone, title, ...text) => el("article", { class: "card problem " + tone },
+  el("div", { class: "head" }, badge(tone, ""), el("h3", {}, title), el("span", { class: "note" }, ...text)));
 
 /** Equal for problems that have one cause. @param {Problem} p @param {Problem[]} all */
 function causeOf(p, all) {
@@ -69,14 +78,18 @@ const hasOtherProblems = (peer, status) => Object.keys(peer.problem_counts ?? {}
 /** @param {Status} status */
 export const allProblems = (status) => el("section", { id: "problems", "aria-label": "Problems" },
   status.lame_duck && banner("warning", "The server is in lame duck mode", "It takes no new clients and will stop."),
-  ...cardsOf(status.problems, problemCount(status) - status.problems.length),
+  ...cardsOf(status.problems, unlistedCount(status)),
   ...status.peers.filter((peer) => hasOtherProblems(peer, status)).map((peer) => banner(peer.status,
     `Server ${shortKey(peer.server_name)}: ${Object.keys(peer.problem_counts ?? {}).join(", ").replaceAll("_", " ")}`,
-    "Its own dashboard has the details.")),
+    dashboardLink("Its own dashboard", status, peer.server_name), " has the details. ",
+    Object.keys(peer.problem_counts ?? {}).some((kind) => /^(consumer_|dead_letters)/.test(kind)) && link("See the consumers", "consumers"))),
   status.problems.length === 0 && banner("ok", "No problems on this server", "Clients, links, certificates, storage and consumers are checked."),
   status.resolved.length > 0 && el("details", {}, el("summary", {}, `Resolved in the last 24 hours: ${status.resolved.length}`),
     ...status.resolved.map((p) => card([p], true))));
 
-/** @param {Status} status @param {(p: Problem) => boolean} concerns */
-export const problemsOf = (status, concerns) =>
-  el("section", { id: "problems", "aria-label": "Problems" }, ...cardsOf(status.problems.filter(concerns), 0));
+/** @param {Status} status @param {(p: Problem) => boolean} concerns @param {Problem[]} ofLeader */
+export function problemsOf(status, concerns, ofLeader = []) {
+  const own = status.problems.filter(concerns);
+  const further = ofLeader.filter((p) => !own.some((one) => one.kind === p.kind && one.consumer === p.consumer));
+  return el("section", { id: "problems", "aria-label": "Problems" }, ...cardsOf([...own, ...further], 0));
+}

@@ -163,6 +163,30 @@ private:
   const account_claims& account_;
 };
 
+/// The pointer that a placeholder of a role stands for; empty: none.
+std::string_view pointer_of_placeholder(std::string_view placeholder) {
+  constexpr std::string_view call = "claim(";
+  const std::string_view op = trim_blanks(placeholder);
+  if (op == "namespace()") return namespace_claim;
+  if (!op.starts_with(call) || !op.ends_with(')')) return {};
+  const std::string_view pointer = op.substr(call.size(), op.size() - call.size() - 1);
+  return is_claim_pointer(pointer) ? pointer : std::string_view{};
+}
+
+/// The pieces from `first` on, with `mark` for each placeholder.
+std::string marked_pieces(const rule_template& t, size_t first, char mark) {
+  std::string out;
+  for (size_t i = first; i < t.pieces.size(); ++i)
+    out += t.pieces[i].value_from ? std::string(1, mark) : t.pieces[i].text;
+  return out;
+}
+
+/// The character behind a placeholder whose token has a further one or a `*`; otherwise NUL.
+char separator_behind(const rule_template& t, size_t piece) {
+  const std::string rest = marked_pieces(t, piece + 1, '*');
+  return rest.find('*') < rest.find(token_separator) ? rest.front() : '\0';
+}
+
 void deny_everything(claim_permission& p) {
   if (std::find(p.deny.begin(), p.deny.end(), any_tail) == p.deny.end())
     p.deny.emplace_back(any_tail);
@@ -186,6 +210,57 @@ result<user_permission_limits> fill_template(const user_scope& scope, const user
 
 bool states_nothing(const user_permission_limits& limits) {
   return limits == user_permission_limits{};
+}
+
+result<std::vector<std::string>> claims_in_template(std::string_view text) {
+  const rule_template t = parse(text);
+  std::vector<std::string> pointers;
+  for (size_t i = 0; i < t.pieces.size(); ++i) {
+    if (!t.pieces[i].value_from) continue;
+    pointers.emplace_back(pointer_of_placeholder(t.placeholders[*t.pieces[i].value_from]));
+    if (separator_behind(t, i) == '*')
+      return bad_template("a template needs a separator, such as _, before * or another template");
+  }
+  const std::string rest = marked_pieces(t, 0, 'x');
+  if (std::ranges::count(pointers, std::string()) > 0 || rest.find(open_braces) != rest.npos
+      || rest.find(close_braces) != rest.npos)
+    return bad_template("a template is {{claim(/pointer)}} or {{namespace()}}");
+  return pointers;
+}
+
+std::string sample_of_template(std::string_view text) { return marked_pieces(parse(text), 0, 'x'); }
+
+bool is_claim_pointer(std::string_view text) {
+  for (size_t at = text.find('~'); at != text.npos; at = text.find('~', at + 1))
+    if (text.substr(at, 2) != "~0" && text.substr(at, 2) != "~1") return false;
+  return text.starts_with('/');
+}
+
+std::string plain_claim(const claim_lookup& claims, std::string_view pointer) {
+  constexpr size_t longest = 255;
+  const auto is_plain = [](char c) {
+    return is_letter(c) || is_digit(c) || std::string_view("-_:@|=").find(c) != std::string::npos;
+  };
+  if (!claims || pointer.empty()) return {};
+  std::string claim = claims(pointer).value_or("");
+  if (claim.size() > longest || !std::ranges::all_of(claim, is_plain)) return {};
+  return claim;
+}
+
+std::optional<std::string> fill_claims(std::string_view text, const claim_lookup& claims) {
+  const rule_template t = parse(text);
+  std::string out;
+  for (size_t i = 0; i < t.pieces.size(); ++i) {
+    out += t.pieces[i].text;
+    if (!t.pieces[i].value_from) continue;
+    const std::string claim =
+        plain_claim(claims, pointer_of_placeholder(t.placeholders[*t.pieces[i].value_from]));
+    if (claim.empty() || (out.empty() && claim.front() == '_')
+        || claim.find(separator_behind(t, i)) != claim.npos)
+      return std::nullopt;
+    out += claim;
+  }
+  return out;
 }
 
 } // namespace troupe

@@ -22,6 +22,8 @@ inline constexpr std::string_view authentication_timeout = "Authentication Timeo
 inline constexpr std::string_view user_expired = "User Authentication Expired";
 inline constexpr std::string_view account_expired = "Account Authentication Expired";
 inline constexpr std::string_view user_revoked = "User Authentication Revoked";
+/// Troupe's own. Clients keep reconnecting after it, unlike after two authorization violations.
+inline constexpr std::string_view provider_unavailable = "Identity Provider Unavailable";
 inline constexpr std::string_view account_registration = "Failed Account Registration";
 inline constexpr std::string_view connection_throttling =
     "Connection throttling is active. Please try again later.";
@@ -120,6 +122,7 @@ enum class closed_reason : uint8_t {
   proxy_not_trusted,
   proxy_required,
   session_store_failure, // of MQTT; nats-server has no such reason
+  identity_provider_unavailable,
   count_,
 };
 
@@ -165,6 +168,7 @@ inline constexpr std::array closed_reason_texts{
     std::string_view{"Proxy Not Trusted"},
     std::string_view{"Proxy Required"},
     std::string_view{"Session Store Failure"},
+    err_text::provider_unavailable,
 };
 static_assert(closed_reason_texts.size() == static_cast<size_t>(closed_reason::count_));
 static_assert(closed_reason_texts[static_cast<size_t>(closed_reason::kicked)] == "Kicked");

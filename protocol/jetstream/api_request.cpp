@@ -4,6 +4,7 @@
 
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/request_reader.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 
 namespace troupe {
 
@@ -34,7 +35,10 @@ std::optional<api_error> check_empty_request(std::string_view body) {
 }
 
 std::optional<api_error> check_required_api_level(std::string_view headers, int level) {
-  const std::optional<std::string_view> wanted = find_header(headers, "Nats-Required-Api-Level");
+  constexpr std::string_view key = required_api_level_header;
+  std::optional<std::string_view> wanted = find_header(headers, key);
+  if (wanted == scope_api_level && find_header(headers, scope_header))
+    wanted = find_header(headers.substr(find_header_key(headers, key)), key);
   if (!wanted || wanted->empty()) return std::nullopt;
   const std::string_view text = wanted->substr(wanted->starts_with('+') ? 1 : 0);
   int64_t n = 0;

@@ -23,6 +23,8 @@ enum class unknown_fields : uint8_t { refused, ignored };
 /// 10038.
 std::optional<api_error> check_empty_request(std::string_view body);
 
+inline constexpr std::string_view required_api_level_header = "Nats-Required-Api-Level";
+
 /// The error of a request that wants a higher API level than `level` in its header
 /// Nats-Required-Api-Level.
 std::optional<api_error> check_required_api_level(std::string_view headers, int level);

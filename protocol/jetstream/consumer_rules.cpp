@@ -234,6 +234,15 @@ refusal check_new_consumer(consumer_config& config, consumer_action action,
   if (limit <= 0 || (of_account > 0 && of_account < limit)) limit = of_account;
   if (limit > 0 && limitable >= static_cast<size_t>(limit))
     return make_api_error(api_errc::maximum_consumers_limit);
+  if (limit > 0 && context.of_same_owner > 0) {
+    constexpr size_t reserve_divisor = 10;
+    const auto places = static_cast<size_t>(limit);
+    if (places - limitable - 1 < std::max(context.of_same_owner, places / reserve_divisor)) {
+      api_error full = make_api_error(api_errc::maximum_consumers_limit);
+      full.description += ": a user's own consumers leave a part of max_consumers to others";
+      return full;
+    }
+  }
   if (stream.retention == retention_policy::workqueue && is_limitable(config)) {
     if (refusal e =
             check_work_queue(config, others, context.comparisons * context.server.size_factor))

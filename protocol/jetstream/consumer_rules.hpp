@@ -30,6 +30,7 @@ struct consumer_rules_context {
   size_t unlisted_consumers = 0;
   size_t comparisons = max_subject_comparisons; // of each search among filters
   bool keeps_filters = false; // of an existing consumer: they are not compared again
+  size_t of_same_owner = 0;   // with the new consumer; 0 if it is no user's own
 };
 
 /// Whether it counts for `max_consumers`, and for the rules of a work queue.

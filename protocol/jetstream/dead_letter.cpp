@@ -17,10 +17,12 @@ constexpr std::string_view redriven_header = "Troupe-Redriven", job_id_header = 
 constexpr std::string_view expected_origin_header = "Nats-Expected-Stream";
 
 /// These have acted when the job was first stored, or describe that event.
+/// It includes each header of NATS that roles restrict: a letter may be handmade.
 bool acts_only_once(std::string_view key) {
   constexpr auto beginnings = std::to_array<std::string_view>(
       {"Nats-Expected-", "Nats-Rollup", "Nats-Batch-", "Nats-Schedule", "Nats-Incr",
-       "Nats-Counter-", "Nats-Stream-Source", "Nats-Request-Info", "Nats-Trace-"});
+       "Nats-Counter-", "Nats-Stream-Source", "Nats-Request-Info", "Nats-Trace-",
+       "Nats-Consumer-Stalled"});
   return std::ranges::any_of(beginnings, [key](auto one) { return key.starts_with(one); });
 }
 

@@ -58,6 +58,8 @@ struct status_line {
 
 struct pull_statuses {
   // Instead of an answer.
+  static constexpr status_line foreign_consumer{
+      403, "the consumer is not this user's own, and no role has its name in `consumers`"};
   static constexpr status_line no_messages{404, "No Messages"}; // with no_wait
   static constexpr status_line requests_pending{408, "Requests Pending"};
   static constexpr status_line push_based{409, "Consumer is push based"};

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/subject_rules.hpp"
@@ -128,11 +129,14 @@ refusal check_mirror(stream_config& config, const stream_rules_context& context,
   }
   if (!is_asset_name(config.mirror->name))
     return make_api_error(api_errc::mirror_invalid_stream_name);
+  const bool only_reads = only_reads_origin(config, config.mirror->name);
+  if (only_reads) config.mirror_direct = false;
   const stream_config* const origin = find_stream(context, config.mirror->name);
   if (origin == nullptr) return std::nullopt;
   from.add(*origin);
   if (has_larger_messages(*origin, config))
     return make_api_error(api_errc::mirror_max_message_size_too_big);
+  if (only_reads) return check_read_origin(*origin);
   const bool shares_gets = origin->allow_direct && !is_linearizable(*origin);
   if (context.pedantic && config.mirror_direct != shares_gets) {
     return make_api_error(api_errc::pedantic,
@@ -202,6 +206,8 @@ refusal check_each_source(const stream_config& config, const stream_rules_contex
       from.add(*origin);
       if (has_larger_messages(*origin, config))
         return make_api_error(api_errc::source_max_message_size_too_big);
+      if (!only_reads_origin(config, source.name)) continue;
+      if (refusal e = check_read_origin(*origin)) return e;
     }
   }
   return std::nullopt;

@@ -37,5 +37,8 @@ void write_json(json_writer& w, const stream_config& config) {
   write_json<stream_config>(w, config);
 }
 std::string to_json(const stream_config& config) { return to_json<stream_config>(config); }
+std::string to_json(const stream_config_request& request) {
+  return to_json<stream_config_request>(request);
+}
 
 } // namespace troupe

@@ -139,5 +139,6 @@ stream_config outline_stream_config(std::string_view name, std::string_view json
 void write_json(json_writer& w, const stream_config& config);
 /// Byte for byte as Go's encoding/json writes it.
 std::string to_json(const stream_config& config);
+std::string to_json(const stream_config_request& request);
 
 } // namespace troupe

@@ -5,6 +5,7 @@
 
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/pinned_options.hpp"
 #include "protocol/jetstream/refusal.hpp"
@@ -343,6 +344,7 @@ refusal check_stream_create(std::string_view name, stream_config& config,
   }
   if (refusal e = check_storage(config, context, nullptr)) return e;
   const stream_config* const existing = context.find_stream ? context.find_stream(name) : nullptr;
+  if (existing != nullptr) copy_confinement(config, *existing);
   const asset_metadata kept =
       resolve_pinned(config.metadata, existing != nullptr ? &existing->metadata : nullptr);
   if (refusal e = check_stream_config(config, context)) return e;
@@ -356,6 +358,7 @@ refusal check_stream_create(std::string_view name, stream_config& config,
 
 refusal check_stream_update(std::string_view name, stream_config& config,
                             const stream_config* existing, const stream_rules_context& context) {
+  if (existing != nullptr) keep_confinement(config, *existing);
   const asset_metadata kept =
       resolve_pinned(config.metadata, existing != nullptr ? &existing->metadata : nullptr);
   if (refusal e = check_stream_config(config, context)) return e;

@@ -371,6 +371,14 @@ std::string with_placeholders(std::string_view filter) {
   return out;
 }
 
+std::string filter_of_destination(std::string_view destination) {
+  std::string filter = without_placeholders(destination);
+  // Any other function may give several tokens.
+  if (const size_t function = filter.find("{{"); function != std::string::npos)
+    filter.replace(filter.rfind(token_separator, function) + 1, std::string::npos, any_tail);
+  return filter.empty() ? std::string(any_tail) : filter;
+}
+
 std::string without_placeholders(std::string_view destination) {
   std::string out;
   for (const std::string_view token : subject_tokens{destination}) {

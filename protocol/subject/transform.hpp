@@ -91,6 +91,9 @@ std::string with_placeholders(std::string_view filter);
 /// "foo.$2.{{wildcard(1)}}" -> "foo.*.*"
 std::string without_placeholders(std::string_view destination);
 
+/// A filter for all subjects that a destination can give. `>` for an empty one.
+std::string filter_of_destination(std::string_view destination);
+
 /// The hash that {{partition(n)}} takes modulo n: FNV-1a of 32 bits.
 uint32_t fnv1a_32(std::string_view text, uint32_t seed = 2166136261U);
 

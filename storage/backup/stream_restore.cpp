@@ -86,6 +86,8 @@ result<void> stream_restore::admit_message(const message_view& m) {
     return refuse(" exceeds maximum payload size");
   if (!is_sendable_subject(m.subject)) return refuse(" has an invalid subject");
   if (!is_sane_time(m.time)) return refuse(" has an invalid time");
+  if (rules_.admit_headers && !m.headers.empty())
+    if (auto ok = rules_.admit_headers(m.headers); !ok) return ok;
   message_bytes_ += store_->size_of(m.subject.size(), m.headers.size(), m.body.size());
   return rules_.reserve(std::max(message_bytes_, staged_bytes_));
 }

@@ -29,6 +29,8 @@ struct restore_rules {
   std::function<result<void>(stored_consumer&)> admit;
   /// Told of each message that the stream is to have, as the archive has it. May be empty.
   std::function<void(const message_view&)> copied{};
+  /// Asked for each message's header block, before it is written. May be empty.
+  std::function<result<void>(std::string_view)> admit_headers{};
 };
 
 /// Adds them to the log of a stream that is not served, durably. Cuts their states back to `last`.

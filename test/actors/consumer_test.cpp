@@ -76,6 +76,16 @@ TEST_CASE_METHOD(consumer_bench, "consumer: an ack for another domain's message 
   CHECK(left_after(3, now + 1, ack_path::closed) == 0);
 }
 
+TEST_CASE_METHOD(consumer_bench, "consumer: an ack that names another stream does not count") {
+  create();
+  publish();
+  pull("1");
+  c().on_ack("$JS.ACK.S.C.MINE.C.1.1.1.1.0", {}, "", now, ack_path::closed);
+  CHECK(c().info(now).num_ack_pending == 1);
+  c().on_ack("$JS.ACK._.hash.S.C.1.1.1.1.0", {}, "", now, ack_path::closed);
+  CHECK(c().info(now).num_ack_pending == 0);
+}
+
 TEST_CASE_METHOD(consumer_bench, "consumer: uncommitted and untaken messages are not delivered") {
   create();
   store().append("a", {}, "x", now);

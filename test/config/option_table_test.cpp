@@ -136,6 +136,7 @@ TEST_CASE("option table: every built option of the top level, given another valu
       {"allowed_algorithms", "ed25519"},
       {"feature_flags", "{a: true}"},
       {"authorization", "{user: u, password: p}"},
+      {"identity", "{audit {file: a}}"},
       {"accounts", "{A {}}"},
       {"mappings", "{foo: bar}"},
       {"proxies", "{trusted: [{key: UDXU4RCSJNZOIQHZNWXHXORDPRTGNJAHAHFRGZNEEJCPQTT2M7NLCNF4}]}"},

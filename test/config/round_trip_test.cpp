@@ -52,6 +52,7 @@ public:
     shared();
     top();
     users();
+    identity();
     accounts();
     exchanged();
     tls();
@@ -110,6 +111,35 @@ private:
     set(".websocket", "{port: 7, no_tls: true}", "{port: 8, no_tls: true}");
     for (auto listener : {".cluster", ".gateway", ".leafnodes", ".mqtt"}) set(listener, "{port: 7}", "{port: 8}");
     set(".jetstream", "enabled", "disabled");
+  }
+
+  void identity() {
+    const auto file = [&](const std::string& option, const std::string& before,
+                          const std::string& after) {
+      t[option] = {"FILE " + before + "x" + after, "FILE " + before + "y" + after};
+    };
+    const std::string issuer = " {kubernetes: true, audience: a, rules: []}";
+    set(".identity", "{audit {file: a}}", "{audit {file: b}}");
+    set("identity.roles", "{x {}}", "{y {}}");
+    set("identity.issuers", "{x" + issuer + "}", "{y" + issuer + "}");
+    set("identity.monitoring", "{login: true}", "{login: false}");
+    set("identity.audit", "{file: x}", "{file: y}");
+    for (auto list : {"role.publish", "role.subscribe", "stream_grant.read", "bucket_grant.read",
+                      "stream_grant.consumers", "bucket_grant.write", "issuer_rule.roles"})
+      set(list, "x", "[y]");
+    for (auto grants : {"role.streams", "role.buckets", "role.objects"})
+      set(grants, "{x {manage: true}}", "{y {manage: true}}");
+    for (auto right : {"object_grant.read", "object_grant.write"})
+      set(right, "true", "false");
+    set("issuer.url", "'https://x.example'", "'https://y.example'");
+    set("issuer.name_claim", "'/x'", "'/y'");
+    set("issuer.tls", "{timeout: 7}", "{timeout: 8}");
+    set("issuer.rules", "[{roles: x}]", "[]");
+    set("issuer_rule.claims", "{'/a': x}", "{'/a': y}");
+    set("issuer_rule.service_account", "'a/x'", "'a/*'");
+    set("monitoring.open_to", "'127.0.0.1/32'", "['::1/128']");
+    file("user.roles", "identity {roles {x {}, y {}}}, authorization {users: [{user: u, roles: ",
+         "}]}");
   }
 
   void users() {
@@ -288,6 +318,17 @@ const std::map<std::string, std::string>& patterns() {
   static const std::map<std::string, std::string> all = [] {
     std::map<std::string, std::string> out{{"route_auth", "cluster { authorization { @ } }"},
                                            {"rate_limit", "accounts { A { rate_limit { @ } } }"}};
+    const std::string issuers = "accounts: [x, y], identity { roles { x {}, y {} }, issuers { "
+                                "y { url: 'https://b.example', audience: a, rules: [] }, "
+                                "x { url: 'https://a.example', audience: a, rules: [";
+    out["identity"] = "identity { @ }";
+    out["audit"] = "identity { audit { @ } }";
+    out["role"] = "identity { roles { r { @ } } }";
+    for (std::string kind : {"stream", "bucket", "object"})
+      out[kind + "_grant"] = "identity { roles { r { " + kind + "s { s { @ } } } } }";
+    out["issuer"] = issuers + "], @ } } }";
+    out["issuer_rule"] = issuers + "{ roles: x, @ }] } } }";
+    out["monitoring"] = issuers + "] } }, monitoring { issuer: x, client_id: x, @ } }";
     std::ifstream in(troupe::test::data_path("test/config/golden/judged.txt"));
     for (std::string line; std::getline(in, line);) {
       if (!line.starts_with("block ")) continue;

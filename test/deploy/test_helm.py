@@ -1,6 +1,7 @@
 """Three nodes live as the pods of the official Helm chart do."""
 
 import hashlib
+import json
 import os
 import subprocess
 import sys
@@ -10,7 +11,7 @@ from pathlib import Path
 
 from chart import PORT, RECORDED, VALUES_SHA256, of_manifest
 from pods import Pod, make_network
-from tools import SECONDS, TREE, ToolCase, wait_until
+from tools import SECONDS, TREE, ToolCase, server_binary, wait_until
 
 sys.path.insert(0, f"{TREE}/deploy/lib")
 
@@ -32,6 +33,16 @@ class Record(unittest.TestCase):
         self.assertEqual(vars(CHART), vars(RECORDED))
         self.assertEqual(hashlib.sha256(Path(TREE, "deploy/helm/values.yaml").read_bytes()).hexdigest(), VALUES_SHA256,
                          "the values have changed: README.md says how to renew chart.py")
+
+
+class Tokens(ToolCase):
+    def test_the_server_accepts_the_values(self) -> None:
+        """The chart adds `config.merge` to its configuration as JSON."""
+        import yaml
+
+        merge = yaml.safe_load(Path(TREE, "deploy/helm/tokens.yaml").read_bytes())["config"]["merge"]
+        file = self.write("nats.conf", json.dumps(merge, indent=2).removesuffix("\n}") + "," + CHART.config.removeprefix("{"))
+        subprocess.run([server_binary(), "-t", "-c", file], env={**os.environ, "SERVER_NAME": "nats-0"}, check=True)
 
 
 @unittest.skipUnless(ISOLATED in os.environ, "no namespaces")

@@ -194,3 +194,21 @@ TEST_CASE("monitor: answers that nobody takes are bounded", "[http]") {
   CHECK(contains(both, "too many answers are waiting to be read"));
   CHECK(contains(both, "200 OK")); // the first answer was taken: its bytes count no more
 }
+
+TEST_CASE("monitor: an answer that comes too late is not that of the next request", "[http]") {
+  monitor_config config = loopback();
+  config.later_timeout = 1ms;
+  page_resumer late;
+  monitor_server server(config, [&late](const page_call&) {
+    response page;
+    page.later = [&late](const page_resumer& resume) {
+      if (late) late([] { return response(); });
+      late = resume;
+    };
+    return page;
+  });
+  REQUIRE(server.start());
+  client c(server.port());
+  c.send("GET /a HTTP/1.1\r\n\r\nGET /b HTTP/1.1\r\nConnection: close\r\n\r\n");
+  CHECK(contains(c.read_all(), "504 Gateway TimeoutHTTP/1.1 504 "));
+}

@@ -201,7 +201,7 @@ class Documents(unittest.TestCase):
         for path in sorted(described):
             status, _, body = server.http(path)
             with self.subTest(path=path):
-                self.assertTrue(status == (400 if path == "/consumerz" else 200) or (path == "/raftz" and body == b"No Raft nodes registered"), (status, body[:200]))
+                self.assertTrue(status == (400 if path in ("/consumerz", "/leaderz") else 200) or (path == "/raftz" and body == b"No Raft nodes registered"), (status, body[:200]))
         _, _, index = server.http("/")
         linked = {"/" + path for path in re.findall(r'href="\./([^"]*)"', index.decode())}
         self.assertLessEqual(linked, described)

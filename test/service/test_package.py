@@ -86,7 +86,7 @@ class Package(unittest.TestCase):
     def machine(self) -> Machine:
         machine = Machine(self, self.folder, os.environ.get("ROOT", "/"))
         # The libraries that the package brings are found there, and not because the server was built here.
-        machine.run("bash", "-c", "rm -f /usr/lib/*/lib{caf_core,fmt,simdjson,sodium}.so.*")
+        machine.run("bash", "-c", "rm -f /usr/lib/*/lib{caf_core,cjose,fmt,simdjson,sodium}.so.*")
         return machine
 
     def publish_and_read(self, machine: Machine) -> None:

@@ -195,7 +195,7 @@ class ThreeNodes(PagesCase):
             page.follow("Streams")
             page.shows("#table", f"follows {self.leader}")
             page.follow("Consumers")
-            page.shows("#table", f"pull, on {self.leader}")
+            page.shows("#table", f"\t1\tpull, on {self.leader}")
             self.assertEqual(page.events, [])
 
     def test_the_dashboard_has_the_streams_of_other_servers(self) -> None:

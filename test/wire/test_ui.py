@@ -103,6 +103,12 @@ class Dashboard(UiCase):
                 page.save(tab)
             page.follow("ORDERS")
             page.shows("#view", "Stream ORDERS", "12 messages", "<b&lt;")
+            page.shows("figure", "Messages", "12")
+            page.save("stream")
+            page.follow("<b&lt;")
+            page.shows("figure", "Unprocessed")
+            self.assertLess(page.value("document.querySelector('svg text').getBoundingClientRect().height"), 18)
+            self.assertNotRegex(page.value("document.body.innerText"), "Console|Log in|Pause")
             self.assertEqual(page.events, [])
 
     def test_search_details_and_copy_by_keyboard_on_a_phone(self) -> None:
@@ -245,6 +251,18 @@ class Dashboard(UiCase):
             page.shows("#nodes", "Protocol level 2.")
             self.assertTrue(page.value("!document.getElementById('upgrade')"))
             self.assertEqual(page.events, [])
+
+    def test_the_badge_counts_cards(self) -> None:
+        now = self.server.json("/statusz")["now"]
+        problems = [{"kind": kind, "severity": "warning", "title": kind, "reason": "", "advice": "", "since": now, "stream": "S", "consumer": "C"}
+                    for kind in ("consumer_stalled", "consumer_lagging", "dead_letters")]
+        overlay = json.dumps({"problems": problems, "problem_counts": {one["kind"]: 1 for one in problems}})
+        with browser.Browser() as page:
+            page.open(f"http://127.0.0.1:{self.server.monitor_port}/ui")
+            page.value("const real = fetch; window.fetch = async (url, options) => url.startsWith('statusz')"
+                       f" ? Response.json({{...await (await real(url, options)).json(), ...{overlay}}}) : real(url, options)")
+            page.shows("#health", "2 problems")
+            self.assertEqual(page.value("document.querySelectorAll('.problem[data-kind]').length"), 2)
 
     def test_streams_name_the_peer_with_jetstream(self) -> None:
         cluster = 'cluster {{ name: c, listen: "127.0.0.1:-1", routes: [{}] }}'

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/api/revocation_client.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/jetstream/stream/imported_service.hpp"
@@ -141,9 +142,17 @@ void api_gate::forget(const std::string& account) {
 }
 
 void api_gate::close() {
+  if (revocations_) revocations_->close();
   while (!accounts_.empty())
     forget(accounts_.begin()->first);
   client().quit(caf::exit_reason::user_shutdown);
+}
+
+void api_gate::revoke(const std::string& account, routing::rights_change change, client_id as) {
+  const auto in = accounts_.find(account);
+  if (in == accounts_.end()) return;
+  if (!revocations_) revocations_ = std::make_shared<revocation_client>(home_, as);
+  revocations_->add(in->second.account, std::move(change));
 }
 
 void api_gate::hold_until_turn_end(std::shared_ptr<void> token) {

@@ -33,6 +33,7 @@
 namespace troupe::jetstream {
 
 class api_front;
+class revocation_client;
 struct api_counters;
 
 /// Whether the stream's actor answers this call, if there is such a stream.
@@ -79,6 +80,8 @@ public:
   /// Outside of matches.
   void send_answer(const api_request& request, std::string_view payload,
                    std::int32_t header_bytes = -1) const;
+  /// See `scope_slot::revoke`. `as`: the client that makes the calls; the first one stays.
+  void revoke(const std::string& account, routing::rights_change change, client_id as);
   /// Counts a response and audits it.
   void record(const api_request_ptr& request, std::string_view response);
   void publish(routing::account& in, const api_advisory& advisory);
@@ -148,6 +151,7 @@ private:
   std::vector<api_request_ptr> entered_;      // in this turn
   std::shared_ptr<api_front> until_turn_end_; // the reactor knows hooks by their address
   returned_answers returned_{*this};
+  std::shared_ptr<revocation_client> revocations_; // from their first use on
   nuid ids_;
   std::uint64_t refused_ = 0; // since the last warning
   nanos warn_again_{};

@@ -9,6 +9,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/confinement.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -124,6 +125,7 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
     if (auto why =
             of.registry.check_size(asked.config, restore_bound_factor * by.server.size_factor))
       return why;
+  confine_stream(asked.config, request->headers);
   if (auto why = of.registry.check_restore(name, asked.config, by)) return why;
   if (of.find(name) != nullptr) return make_api_error(api_errc::stream_name_exist_restore_failed);
   const bool migrates = request->route.purpose == request_purpose::migration;

@@ -1,15 +1,45 @@
 #include "actors/jetstream/backup/restore_limits.hpp"
 
+#include "protocol/headers.hpp"
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/dead_letter.hpp"
 #include "protocol/jetstream/level_rules.hpp"
+#include "protocol/jetstream/own_consumers.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 #include "storage/backup/packed_archive.hpp"
 
 namespace troupe::jetstream {
+namespace {
+
+bool is_restore_under_role(const restore_job& job) {
+  return job.of.request && request_scope::of(job.of.request->headers);
+}
+
+/// No guard sees the messages of an archive. A schedule is harmless: it acts within its stream.
+std::string_view header_beyond_stream(std::string_view block) {
+  constexpr std::string_view trace_key = "Nats-Trace-Dest", response_key = "Nmqtt-Response";
+  if (!is_header_block(block)) return "a malformed header block";
+  if (find_header(block, dead_subject_header)) return dead_subject_header;
+  if (find_header(block, response_key)) return response_key;
+  const auto destination = find_header(block, trace_key);
+  return destination && *destination != "trace disabled" ? trace_key : std::string_view();
+}
+
+} // namespace
 
 storage::restore_rules restore_limits::rules() {
-  return {static_cast<std::uint64_t>(job_.max_payload), job_.of.start,
-          [this](std::uint64_t bytes) { return reserve(bytes); },
-          [this](storage::stored_consumer& consumer) { return admit(consumer); }};
+  storage::restore_rules out{
+      static_cast<std::uint64_t>(job_.max_payload), job_.of.start,
+      [this](std::uint64_t bytes) { return reserve(bytes); },
+      [this](storage::stored_consumer& consumer) { return admit(consumer); }};
+  if (!is_restore_under_role(job_)) return out;
+  out.admit_headers = [this](std::string_view block) -> result<void> {
+    const std::string found(header_beyond_stream(block));
+    if (found.empty()) return {};
+    job_.failure = forbidden_error("only a user without roles can restore a message with " + found);
+    return error{errc::unauthorized, job_.failure->description};
+  };
+  return out;
 }
 
 result<void> restore_limits::reserve(std::uint64_t bytes) {
@@ -28,6 +58,11 @@ result<void> restore_limits::reserve(std::uint64_t bytes) {
 result<void> restore_limits::admit(storage::stored_consumer& consumer) {
   auto config = read_consumer_config(consumer.config);
   if (!config) return config.error();
+  if (is_restore_under_role(job_))
+    if (const auto why = check_scoped_restore(*config)) {
+      job_.failure = why;
+      return error{errc::unauthorized, why->description};
+    }
   if (const auto why = check_level(*config, job_.limits.level.get()))
     return error{errc::malformed, to_text(*why)};
   config->name = consumer.name;

@@ -10,6 +10,7 @@
 #include "config/version.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/jetstream/own_consumers.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -151,8 +152,16 @@ void consumer_actor::wake() {
 void consumer_actor::on_message(const routing::message& m) {
   const std::string_view body = m.payload.substr(m.headers().size());
   const std::int64_t now = read_clock(core_->clock(), home());
-  if (m.subject.starts_with("$JS.ACK.")) {
-    on_ack(m, body, now);
+  const auto scope = m.header_bytes > 0 ? request_scope::of(m.headers()) : std::nullopt;
+  // Checked on arrival: a consumer never changes its owner, and all that waits ends with it.
+  if (scope && !scope->has_owner(consumer_owner(core_->config()))) {
+    // Clients take any answer to an ack as its confirmation.
+    const bool pulls =
+        m.subject.starts_with("$JS.API.") || scoped_ack_body(body).starts_with("+NXT");
+    if (pulls && !m.reply.empty())
+      tools_.bus.post({std::string(m.reply), status_headers(pull_statuses::foreign_consumer)});
+  } else if (m.subject.starts_with("$JS.ACK.")) {
+    on_ack(m, scope ? scoped_ack_body(body) : body, now);
   } else if (m.subject.starts_with("$JS.FC.")) {
     core_->on_flow_reply(m.subject, m.headers(), now, body);
   } else if (!check_required_api_level(m.headers(), config::jetstream_api_level)) {

@@ -6,10 +6,12 @@
 
 #include "config/version.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/consumer_requests.hpp"
 #include "protocol/jetstream/consumer_rules.hpp"
 #include "protocol/jetstream/dead_letter_access.hpp"
 #include "protocol/jetstream/level_rules.hpp"
+#include "protocol/jetstream/own_consumers.hpp"
 #include "protocol/jetstream/pinned_options.hpp"
 #include "protocol/jetstream/request_body.hpp"
 #include "protocol/jetstream/source_header.hpp"
@@ -43,6 +45,15 @@ api_error absence_of(std::string_view name, const consumer_set& consumers) {
   const auto offline = consumers.offline().find(name);
   if (offline == consumers.offline().end()) return make_api_error(api_errc::consumer_not_found);
   return make_api_error(api_errc::consumer_offline_reason, offline->second.reason);
+}
+
+/// The owner of an offline consumer is unknown.
+bool is_beyond_scope(const consumer_call& call, std::string_view name, consumer_set& consumers) {
+  const auto scope = request_scope::of(call.headers);
+  if (!scope || scope->is_ownerless()) return false;
+  const consumer_core* one = consumers.find(name);
+  return one != nullptr ? !scope->has_owner(consumer_owner(one->config()))
+                        : consumers.offline().contains(name);
 }
 
 /// As nats-server, a start by time skips to the first message that a filter matches, if that is
@@ -114,7 +125,8 @@ void fit_sourcing(consumer_config& config, consumer_set& consumers) {
     config.max_deliver = 0;
     set_required_api_level(config);
   }
-  if (const consumer_core* old = consumers.find(config.durable_name)) {
+  if (const consumer_core* old = consumers.find(config.durable_name);
+      old != nullptr && consumer_owner(old->config()).empty()) {
     config.deliver = old->config().deliver;
     config.opt_start_seq = old->config().opt_start_seq;
     config.opt_start_time = old->config().opt_start_time;
@@ -167,6 +179,8 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
   const stream_config& stream = consumers.stream().config();
   consumer_rules_context context = rules_context_of(call, asked, stream);
   if (auto why = check_dead_letter(call, asked.config, old)) return why;
+  if (find_header(call.headers, reading_source_header))
+    if (auto why = check_read_origin(stream)) return why;
   if (consumers.watcher() != nullptr && asked.config.is_durable()
       && (old == nullptr || to_json(asked.config).size() > to_json(old->config()).size()))
     if (auto why = consumers.watcher()->check_room()) return why;
@@ -186,6 +200,10 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
       if (is_limitable(other->config())) others.push_back({other->name(), &other->config()});
   }
   context.unlisted_consumers = consumers.limitable_count() - others.size();
+  const bool replaces = old == nullptr && consumers.find(asked.config.name) != nullptr;
+  if (replaces && context.unlisted_consumers > 0) --context.unlisted_consumers;
+  if (const std::string_view owner = consumer_owner(asked.config); !owner.empty())
+    context.of_same_owner = consumers.count_owned_by(owner) + 1;
   if (old == nullptr)
     return check_new_consumer(asked.config, asked.action, stream, others, context);
   if (auto why = check_consumer_update(old->config(), asked.config, asked.action, stream, others,
@@ -240,9 +258,20 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
     call.progress.headers = header_builder{}.add(stream_identity_header, identity).finish();
   }
   if (config.sourcing) fit_sourcing(config, consumers);
+  if (is_beyond_scope(call, config.name, consumers)) return refused(call, foreign_consumer_error());
   if (consumers.offline().contains(config.name))
     return refused(call, absence_of(config.name, consumers));
   consumer_core* consumer = consumers.find(config.name);
+  const consumer_config* const old = consumer != nullptr ? &consumer->config() : nullptr;
+  const auto scope = request_scope::of(call.headers);
+  if (auto why = assign_owner(config, old, scope, consumers.stream().config()))
+    return refused(call, *why);
+  const bool replaces = old != nullptr && consumer_owner(*old) != consumer_owner(config);
+  confine_consumer(config, replaces ? nullptr : old, scope.has_value());
+  if (replaces) {
+    consumer = nullptr;
+    asked.action = consumer_action::create;
+  }
   if (auto why = check_own_rules(call, asked, consumers.stream().config(), consumer))
     return refused(call, *why);
   if (!std::exchange(progress.has_compared_filters, true) && is_large) return later();
@@ -258,6 +287,7 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
     const answer<stream_seq> start = start_of(config, consumers.stream(), call.progress);
     if (!start.value) return after(start);
     if (config.name.empty()) config.name = consumers.unused_name();
+    if (replaces) consumers.remove(config.name);
     consumer = &consumers.create(config.name, config, *start.value, std::move(progress.filters));
   }
   progress.changed = consumer->name();
@@ -282,6 +312,18 @@ std::vector<std::string> names_on(const api_page& page, const consumer_set& cons
   return names;
 }
 
+std::vector<std::string> names_within(const request_scope& scope, consumer_set& consumers) {
+  const auto total = static_cast<std::int64_t>(consumers.public_count());
+  std::vector<std::string> all = names_on({total, 0, total}, consumers), names;
+  const std::vector<bool> named = scope.named(all);
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const consumer_core* one = consumers.find(all[i]);
+    if (named[i] || (one != nullptr && scope.has_owner(consumer_owner(one->config()))))
+      names.push_back(std::move(all[i]));
+  }
+  return names;
+}
+
 consumer_answer list_consumer_infos(const consumer_call& call, consumer_set& consumers) {
   consumer_listing& list = *call.progress.listing;
   const std::uint64_t& steps = consumers.stream().store().index().steps;
@@ -296,8 +338,9 @@ consumer_answer list_consumer_infos(const consumer_call& call, consumer_set& con
   }
   if (list.next < list.names.size()) list.page.limit = static_cast<std::int64_t>(list.next);
   std::map<std::string, std::string> offline;
+  const bool is_scoped = request_scope::of(call.headers).has_value();
   for (const auto& [name, one] : consumers.offline())
-    offline[name] = one.reason;
+    if (!is_scoped || std::ranges::binary_search(list.names, name)) offline[name] = one.reason;
   return {consumer_list_response(list.infos, list.page, offline)};
 }
 
@@ -305,10 +348,18 @@ consumer_answer list_consumers(const consumer_call& call, consumer_set& consumer
   consumer_list_request asked;
   if (auto why = read_request(call.body, call.facts.strict, asked)) return refused(call, *why);
   const bool names_only = call.subject.call == api_call::consumer_names;
-  const auto total = static_cast<std::int64_t>(consumers.public_count());
+  const auto scope = request_scope::of(call.headers);
+  std::vector<std::string> shown;
+  if (scope) shown = names_within(*scope, consumers);
+  const auto total = static_cast<std::int64_t>(scope ? shown.size() : consumers.public_count());
   api_page page{total, std::min(asked.page.offset, total),
                 names_only ? names_per_page : infos_per_page};
-  std::vector<std::string> shown = names_on(page, consumers);
+  if (scope) {
+    shown.erase(shown.begin(), shown.begin() + page.offset);
+    shown.resize(std::min(shown.size(), static_cast<std::size_t>(page.limit)));
+  } else {
+    shown = names_on(page, consumers);
+  }
   if (names_only) return {consumer_names_response(shown, page)};
   call.progress.listing = consumer_listing{page, std::move(shown), {}};
   return list_consumer_infos(call, consumers);
@@ -382,6 +433,8 @@ consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& con
     return refused(call, make_api_error(api_errc::cluster_required));
   if (auto why = check_request_body(call.subject, call.body, call.facts.strict))
     return refused(call, *why);
+  if (is_beyond_scope(call, call.subject.consumer, consumers))
+    return refused(call, foreign_consumer_error());
   if (what == api_call::consumer_delete && consumers.remove(call.subject.consumer))
     return {success_response(what), true};
   consumer_core* consumer = consumers.find(call.subject.consumer);

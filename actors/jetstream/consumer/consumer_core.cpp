@@ -10,6 +10,7 @@
 #include "protocol/jetstream/ack_body.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/jetstream/asset_metadata.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -68,6 +69,7 @@ void consumer_core::apply_config(std::int64_t now) {
 void consumer_core::apply_options() {
   consumer_options options = options_of(config_);
   naks_back_off_ = options.nak_backoff;
+  is_confined_ = is_confined(config_.metadata);
   has_ignored_options_ = !options.ignored.empty();
   if (!options.order_by) order_.reset();
   else if (!order_ || order_->tokens() != *options.order_by)
@@ -202,7 +204,10 @@ ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view rep
                                   std::string_view body, std::int64_t now, ack_path path,
                                   const worker_ptr& worker) {
   const std::optional<ack_subject> about = parse_ack_subject(subject);
-  if (!about || about->stream_seq == 0 || about->consumer != name_) return ack_outcome::done;
+  // The filter of the short form also matches a long subject that names another stream.
+  if (!about || about->stream_seq == 0 || about->consumer != name_
+      || about->stream != host_.settings.stream)
+    return ack_outcome::done;
   const stream_seq seq{about->stream_seq};
   const ack_verdict verdict =
       path == ack_path::closed ? ack_verdict::own : judge_ack(seq, about->time_ns);

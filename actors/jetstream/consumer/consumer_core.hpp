@@ -239,7 +239,7 @@ private:
   std::string ack_prefix_, ack_subject_;
   bool has_long_prefix_ = false;
   stream_seq untaken_{}; // nobody took its last delivery
-  bool bound_ = false, naks_back_off_ = false, has_ignored_options_ = false;
+  bool bound_ = false, naks_back_off_ = false, has_ignored_options_ = false, is_confined_ = false;
   std::int64_t sample_percent_ = 0, sample_credit_ = 0;
   // Wall times.
   std::int64_t last_delivery_, last_ack_, paused_until_ = 0;

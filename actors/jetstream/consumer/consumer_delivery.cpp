@@ -7,6 +7,7 @@
 #include "actors/jetstream/consumer/wait_start.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/jetstream/confinement.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -139,6 +140,7 @@ std::optional<delivery_step> consumer_core::send(const storage::message_view& m,
     d.headers = headers = add_header(m.headers, "Nats-Msg-Size", std::to_string(m.body.size()));
     d.body = {};
   }
+  if (is_confined_) d.headers = headers = confined_delivery_headers(d.headers);
   const auto bytes = static_cast<std::int64_t>(d.subject.size() + d.reply.size() + d.headers.size()
                                                + d.body.size());
   paced_until_ = pace_.earliest(m, bytes);

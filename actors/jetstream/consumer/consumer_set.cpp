@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/jetstream/consumer_rules.hpp"
+#include "protocol/jetstream/own_consumers.hpp"
 #include "protocol/release.hpp"
 
 namespace troupe::jetstream {
@@ -103,6 +104,7 @@ consumer_core& consumer_set::add(consumer_config&& config, const storage::stored
           .first->second;
   if (added.config().direct) ++direct_;
   if (is_limitable(added.config())) ++limitable_;
+  if (is_owned_consumer(added.config())) ++owned_[std::string(consumer_owner(added.config()))];
   by_filter_.add(added);
   listener_.on_added(added);
   return added;
@@ -113,7 +115,14 @@ void consumer_set::erase(consumer_core& consumer) {
   by_filter_.remove(consumer);
   if (consumer.config().direct) --direct_;
   if (is_limitable(consumer.config())) --limitable_;
+  const auto owner = owned_.find(consumer_owner(consumer.config()));
+  if (owner != owned_.end() && --owner->second == 0) owned_.erase(owner);
   consumers_.erase(consumers_.find(consumer.name()));
+}
+
+std::size_t consumer_set::count_owned_by(std::string_view owner) const {
+  const auto found = owned_.find(owner);
+  return found != owned_.end() ? found->second : 0;
 }
 
 void consumer_set::load(const storage::stored_consumer& from) {

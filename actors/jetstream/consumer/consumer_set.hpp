@@ -81,6 +81,7 @@ public:
   /// Without the direct ones, which serve mirrors and sources.
   std::size_t public_count() const { return consumers_.size() - direct_ + offline_.size(); }
   std::size_t limitable_count() const { return limitable_; }
+  std::size_t count_owned_by(std::string_view owner) const;
   /// At least the consumers that may take a subject of these filters, some of them twice. No
   /// filters stand for all subjects.
   std::vector<const consumer_core*> colliding(const std::vector<std::string>& filters);
@@ -173,6 +174,7 @@ private:
   by_name<consumer_failures> failures_; // until the consumer is removed
   filter_groups by_filter_;
   std::size_t direct_ = 0, limitable_ = 0;
+  by_name<std::size_t> owned_; // by owner, which no update changes
   std::int64_t now_ = 0;
   bool purging_ = false;
 

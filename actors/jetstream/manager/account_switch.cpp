@@ -113,6 +113,7 @@ void account_switch::commit(const std::vector<change>& changes, const continuati
       next.entry->share = next.share;
     }
     supervisor_.update_limits(*next.entry);
+    if (next.account) offer_scopes(*next.account, !next.share.empty());
     if (next.share.empty() && !next.entry->streams.empty())
       log::warn("JetStream: {} stored streams of account {} stay closed while the account {}",
                 next.entry->streams.size(), next.name,
@@ -136,6 +137,19 @@ void account_switch::commit(const std::vector<change>& changes, const continuati
   at_gates_.emplace(++numbers_, then);
   const auto tell = [to = to_manager_, number = numbers_](void*) { to({number}); };
   parts_.front->post_to_all_gates(task, {nullptr, tell});
+}
+
+void account_switch::offer_scopes(routing::account& account, bool has_jetstream) const {
+  using state = routing::scope_slot::state;
+  if (!has_jetstream) return account.scopes().set(state::absent, nullptr);
+  auto revoke = [weak = std::weak_ptr(parts_.front), ids = parts_.tools->next_id,
+                 name = account.name()](const routing::rights_change& what) {
+    if (const auto front = weak.lock())
+      front->gate_at(0).post(
+          [name, what, as = client_id{(*ids)++}](api_gate& gate) { gate.revoke(name, what, as); });
+  };
+  const bool migrates = parts_.migration && parts_.migration->is_on();
+  account.scopes().set(migrates ? state::migrating : state::served, std::move(revoke));
 }
 
 void account_switch::on_gates_updated(const gates_updated& what) {
@@ -164,8 +178,12 @@ void account_switch::when_steady(const std::string& account, continuation then) 
 
 void account_switch::stop() {
   is_stopped_ = true;
-  for (const auto& [name, entry] : catalog_.accounts)
+  // The clients of a node that stops go on using other leaders, and a 403 would end their pulls.
+  const bool is_switched_off = !node_->policy()->options->jetstream;
+  for (const auto& [name, entry] : catalog_.accounts) {
+    if (entry.it && is_switched_off) offer_scopes(*entry.it, false);
     close(name, [] {});
+  }
 }
 
 void account_switch::apply_limits() {

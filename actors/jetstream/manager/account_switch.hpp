@@ -55,6 +55,7 @@ private:
   void close(const std::string& name, continuation then);
   void commit(const std::vector<change>& changes, const continuation& each_done);
   void open(const change& next, const continuation& then);
+  void offer_scopes(routing::account& account, bool has_jetstream) const;
   void apply_limits();
 
   const manager_parts& parts_;

@@ -7,8 +7,10 @@
 #include "actors/jetstream/api/common_answers.hpp"
 #include "actors/jetstream/api/stream_link.hpp"
 #include "protocol/headers.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/move_report.hpp"
 #include "protocol/jetstream/request_body.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
 namespace troupe::jetstream {
@@ -212,6 +214,7 @@ void manager_requests::create(const call_ptr& c) {
   if (limits == nullptr) return refuse(c, api_errc::no_limits);
   const stream_entry* there = c->of->find(c->what.stream);
   if (there != nullptr && !there->actor) return refuse(c, there->offline_error());
+  confine_stream(asked.config, c->request->headers);
   bool exists = false;
   if (const auto why = c->of->registry.check_create(c->what.stream, asked.config, asked.pedantic,
                                                     catalog_.rules_for(*limits), exists))
@@ -229,6 +232,7 @@ void manager_requests::update(const call_ptr& c, bool has_checked) {
   if (limits == nullptr) return refuse(c, api_errc::no_limits);
   stream_entry* stream = c->of->find(c->what.stream);
   if (stream != nullptr && !stream->actor) return refuse(c, stream->offline_error());
+  confine_stream(asked.config, c->request->headers);
   if (const auto why = c->of->registry.check_update(c->what.stream, asked.config, asked.pedantic,
                                                     catalog_.rules_for(*limits)))
     return refuse(c, *why);
@@ -278,8 +282,9 @@ void manager_requests::list(const call_ptr& c) {
   stream_list_request asked;
   if (auto why = read_list_request(c->what.call, c->request->body, catalog_.strictness(), asked))
     return refuse(c, *why);
-  const std::vector<std::string> all =
+  std::vector<std::string> all =
       asked.subject.empty() ? names_of(c->of->streams) : c->of->registry.names(asked.subject);
+  keep_visible_streams(all, c->request->headers);
   api_page page;
   const auto names = page_of(all, c->what.call, asked, c->of->registry, page);
   if (c->what.call == api_call::stream_names) return end(c, stream_names_response(names, page));

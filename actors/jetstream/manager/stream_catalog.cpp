@@ -166,8 +166,8 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
       all.accounts.back().statuses.push_back(status_of(stream));
       if (query.depth == depth::statuses || !stream.actor) continue;
       observe::stream_status& status = all.accounts.back().statuses.back();
-      status.is_left_out = spares_followers && status.is_replicated && !stream.link->is_attached()
-                           && status.replica_trouble.empty();
+      const bool may_spare = query.only_led || (spares_followers && status.replica_trouble.empty());
+      status.is_left_out = may_spare && status.is_replicated && !stream.link->is_attached();
       if (status.is_left_out) continue;
       asked.push_back(stream.actor);
       owners.push_back(all.accounts.size() - 1);

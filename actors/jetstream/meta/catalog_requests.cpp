@@ -16,8 +16,10 @@
 #include "config/version.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/level_rules.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -141,11 +143,13 @@ void catalog_requests::supersede_updates(const routed_ptr& by) {
 void catalog_requests::configure(const routed_ptr& r, const caller& of) {
   stream_config_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
+  const bool is_scoped = confine_stream(asked.config, r->request->headers);
   // A meta leader of an earlier release would not know the feature.
   if (auto why = check_level(asked.config, context_.port.level())) return r->refuse(*why);
   auto made = call_for(*r, of, asked.config.num_replicas);
   if (!made) return r->refuse(api_errc::no_limits);
   change_call call = std::move(*made);
+  if (is_scoped) call.body = to_json(asked);
   if (call.what == api_call::stream_update) supersede_updates(r);
   if (const assignment_ptr stream = router_.find(call.account, call.stream))
     call.favorite = router_.leader_of(*r->request->account, *stream);
@@ -256,6 +260,7 @@ void catalog_requests::cancel_change(const routed_ptr& r, const caller& of) {
 void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   restore_request asked;
   if (auto why = read_request(r->request->body, r->strictness, asked)) return r->refuse(*why);
+  const bool is_scoped = confine_stream(asked.config, r->request->headers);
   if (auto why = check_level(asked.config, context_.port.level())) return r->refuse(*why);
   if (r->route.is_bounded_restore)
     if (auto why = router_.registry_of(r->account())
@@ -263,6 +268,7 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
       return r->refuse(*why);
   auto call = call_for(*r, of, asked.config.num_replicas);
   if (!call) return r->refuse(api_errc::no_limits);
+  if (is_scoped) call->body = R"({"config":)" + to_json(asked.config) + "}";
   const bool migrates = r->route.purpose == request_purpose::migration;
   // Otherwise the node of the command would get all streams.
   const bool may_stay = !migrates || r->request->route.deadline != nanos{};
@@ -309,6 +315,7 @@ void catalog_requests::list_with(const routed_ptr& r, const stream_list_request&
         std::ranges::copy_if(foreign, std::back_inserter(all), is_foreign);
         if (!foreign.empty()) std::ranges::sort(all);
         all.erase(std::unique(all.begin(), all.end()), all.end());
+        keep_visible_streams(all, r->request->headers);
         api_page page;
         const auto cost_of = [&in](const std::string& name) -> std::size_t {
           const auto at = in.streams.find(name);

@@ -9,6 +9,7 @@
 #include "actors/jetstream/migrate/foreign_documents.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
 #include "protocol/jetstream/client/api_query.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
 
 namespace troupe::jetstream {
@@ -32,6 +33,9 @@ void foreign_requests::ask(const routed_ptr& r, const std::string& subject, cons
   if (!otherwise) otherwise = [r] { refuse_without_foreign(*r); };
   // This cluster's own gates would take the call, and give no answer.
   if (!node_.reaches_origin()) return otherwise();
+  // The client's server may have `migrate` off.
+  if (request_scope::of(r->request->headers))
+    return r->refuse(forbidden_error(std::string(routing::scope_slot::migration_text)));
   const api_identity& self = r->front.identity();
   const std::string headers =
       foreign_call_headers(r->account(), self.server_name, context_.cluster(), r->request->headers);

@@ -7,22 +7,10 @@
 #include <utility>
 
 #include "protocol/subject/subject.hpp"
+#include "protocol/subject/transform.hpp"
 
 namespace troupe::jetstream {
 namespace {
-
-/// The filter of all subjects that a destination can make.
-std::string filter_of_destination(std::string_view destination) {
-  std::string out;
-  for (const std::string_view token : subject_tokens(destination)) {
-    if (!out.empty()) out += '.';
-    if (token.find("{{") != std::string_view::npos) return out.append(any_tail);
-    const bool is_number =
-        token.size() > 1 && token[0] == '$' && token[1] >= '0' && token[1] <= '9';
-    out += is_number ? any_token : token;
-  }
-  return out.empty() ? std::string(any_tail) : out;
-}
 
 class move_planner {
 public:

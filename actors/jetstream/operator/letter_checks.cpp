@@ -37,6 +37,11 @@ const result<T>& letter_checks::look_up(std::map<std::string, result<T>>& known,
 result<void> letter_checks::check_origin(const std::string& stream, std::string_view subject) {
   if (!is_asset_name(stream) || !is_valid_subject(stream) || stream == wishes_.stream)
     return no_dead_letter();
+  if (wishes_.objection_to) {
+    if (!is_valid_literal_subject(subject)) return no_dead_letter();
+    if (std::string why = wishes_.objection_to(subject); !why.empty())
+      return error{errc::unauthorized, std::move(why)};
+  }
   const auto& origin =
       look_up(origins_, stream, [&](auto timeout) { return port_.stream(stream, timeout); });
   if (!origin)

@@ -8,9 +8,12 @@
 #include <array>
 #include <atomic>
 #include <mutex>
+#include <set>
 #include <utility>
 
+#include "actors/auth/request_guard.hpp"
 #include "actors/jetstream/operator/bus_socket.hpp"
+#include "actors/observe/audit.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/system_error.hpp"
 
@@ -53,8 +56,33 @@ private:
   std::string bytes_;
 };
 
+/// Audits the calls by which a command changes or copies a stream, once for all their repeats.
+class command_auditor {
+public:
+  explicit command_auditor(std::string identity) : identity_(std::move(identity)) {}
+
+  void see(const bus_frame& frame) {
+    const bool enters = frame.what == bus_frame::kind::enter;
+    if (enters) account_ = frame.body;
+    if (enters || seen_.size() >= most_subjects) seen_.clear();
+    if (frame.what != bus_frame::kind::message || !observe::is_auditing()) return;
+    const api_call call = parse_api_subject(frame.subject).call;
+    if ((is_changing_call(call) || call == api_call::stream_snapshot
+         || call == api_call::stream_redrive)
+        && seen_.insert(frame.subject).second)
+      observe::audit({identity_, {}, "local", account_, "command.call", frame.subject});
+  }
+
+private:
+  static constexpr std::size_t most_subjects = 1024;
+
+  const std::string identity_;
+  std::string account_;
+  std::set<std::string> seen_;
+};
+
 void relay_frames(bus_socket& socket, command_session& session, frame_outbox& out,
-                  const std::atomic<bool>& stopping) {
+                  command_auditor auditor, const std::atomic<bool>& stopping) {
   std::string output;
   for (std::string_view unsent; !stopping && !out.has_overflown();) {
     if (unsent.empty()) unsent = output = out.take();
@@ -62,6 +90,7 @@ void relay_frames(bus_socket& socket, command_session& session, frame_outbox& ou
     auto frame = socket.receive();
     if (!frame) return;
     if (*frame) {
+      auditor.see(**frame);
       session.take(std::move(**frame));
       continue;
     }
@@ -73,17 +102,17 @@ void relay_frames(bus_socket& socket, command_session& session, frame_outbox& ou
 
 } // namespace
 
-result<void> operator_bus::adopt(int fd, account_lister accounts) {
+result<void> operator_bus::adopt(int fd, account_lister accounts, const std::string& identity) {
   if (sessions_.use_count() > most_commands)
     return error{errc::unavailable, "eight such commands are under way"};
   const int own = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
   if (own < 0) return error{errc::unavailable, system_error_text(errno)};
-  const bool runs = threads_.run([this, socket = std::make_shared<bus_socket>(own),
+  const bool runs = threads_.run([this, identity, socket = std::make_shared<bus_socket>(own),
                                   accounts = std::move(accounts), counted = sessions_]() mutable {
     try {
       const auto out = std::make_shared<frame_outbox>();
       command_session session(parts_, accounts, [out](const bus_frame& f) { out->add(f); });
-      relay_frames(*socket, session, *out, threads_.stopping());
+      relay_frames(*socket, session, *out, command_auditor(identity), threads_.stopping());
     } catch (const std::exception& e) {
       log::error("An operator's command failed: {}", e.what());
     }
@@ -92,6 +121,29 @@ result<void> operator_bus::adopt(int fd, account_lister accounts) {
   });
   if (runs) return {};
   return error{errc::unavailable, "JetStream is stopping, or has no thread to spare"};
+}
+
+void operator_bus::serve_console(const console_caller& caller, const console_request& request,
+                                 const std::function<void(result<std::string>)>& done) {
+  const error busy{errc::unavailable, "Too many console requests wait"};
+  wait_pool* const pool = request.redrive ? &console_redrives_ : &console_calls_;
+  const nanos begin_by = steady_now() + std::chrono::seconds(5);
+  const auto job = [this, pool, caller, request, done, busy, begin_by] {
+    result<std::string> answer = busy;
+    try {
+      if (steady_now() < begin_by) answer = run_console(parts_, caller, request, pool->stopping());
+    } catch (const std::exception& e) {
+      log::error("A console request failed: {}", e.what());
+      answer = error{errc::io_failed, "The request failed: see the server's log"};
+    }
+    done(std::move(answer));
+  };
+  if (!pool->run(job, caller.user->account + ' ' + caller.identity)) done(busy);
+}
+
+void operator_bus::stop() {
+  for (wait_pool* pool : {&threads_, &console_calls_, &console_redrives_})
+    pool->stop();
 }
 
 } // namespace troupe::jetstream

@@ -1,5 +1,6 @@
 // The server's end of the sockets of operators' commands: a thread and a `command_session` for
-// each. The caller has checked who is at the other end.
+// each. The caller has checked who is at the other end. The console's requests get
+// their threads here too.
 //
 // Thread: any.
 #pragma once
@@ -9,6 +10,7 @@
 
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/operator/command_session.hpp"
+#include "actors/jetstream/operator/console_run.hpp"
 
 namespace troupe::jetstream {
 
@@ -20,10 +22,13 @@ public:
   explicit operator_bus(parts own) : parts_(std::move(own)) {}
 
   const parts& server() const { return parts_; }
-  /// Serves a copy of the descriptor until its other end closes.
-  result<void> adopt(int fd, account_lister accounts);
+  /// Serves a copy of the descriptor until its other end closes. `identity` is for the audit log.
+  result<void> adopt(int fd, account_lister accounts, const std::string& identity);
+  /// Does not wait. `done` hears once, or never if JetStream stops.
+  void serve_console(const console_caller& caller, const console_request& request,
+                     const std::function<void(result<std::string>)>& done);
   /// While the reactors run. Waits for the threads.
-  void stop() { threads_.stop(); }
+  void stop();
 
 private:
   static constexpr unsigned most_commands = 8;
@@ -31,6 +36,7 @@ private:
   const parts parts_;
   std::shared_ptr<const char> sessions_ = std::make_shared<char>(); // each has a copy
   wait_pool threads_{most_commands, most_commands};
+  wait_pool console_calls_{8, 64, "console"}, console_redrives_{2, 4, "redrive"};
 };
 
 } // namespace troupe::jetstream

@@ -15,6 +15,9 @@
 
 namespace troupe::jetstream {
 
+inline constexpr std::string_view published_jobs_warning =
+    "until `troupe cluster upgrade`, all consumers and subscribers get the jobs";
+
 class redrive_client final : public redrive_port {
 public:
   explicit redrive_client(api_client& server) : server_(server) {}

@@ -34,7 +34,8 @@ result<void> redrive_core::begin() {
   if (!letters) return letters.error();
   if (letters->config.deny_delete || letters->config.sealed)
     return error{errc::unavailable, "the stream denies deletions, so its letters would stay"};
-  last_ = letters->last;
+  next_ = std::max(next_, wishes_.first);
+  last_ = wishes_.last == stream_seq{} ? letters->last : std::min(letters->last, wishes_.last);
   checks_.emplace(port_, wishes_, std::move(letters->config), timeout_);
   return {};
 }

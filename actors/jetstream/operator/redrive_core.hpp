@@ -33,6 +33,9 @@ public:
   /// An error is one of the letters' stream, and ends the run.
   result<void> send_batch();
 
+  /// The `first` and `last` of a run that goes on from here.
+  stream_seq next() const { return next_; }
+  stream_seq last() const { return last_; }
   std::uint64_t sent() const { return sent_; }
   const std::map<std::string, std::uint64_t>& sent_by_origin() const { return by_origin_; }
 

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
 
 #include "protocol/jetstream/consumer_config.hpp"
 #include "protocol/jetstream/redrive_requests.hpp"
@@ -19,6 +21,9 @@ struct redrive_wishes {
   bool is_dry_run = false;
   std::string origin; // only the letters of this stream, whatever its consumers are; empty: all
   bool takes_claimed = false; // also those whose sender may not publish to their origin
+  stream_seq first{}, last{}; // of the letters; 0: no bound
+  /// Why the caller may send no job to this valid subject; empty if it may. Not set: an operator.
+  std::function<std::string(std::string_view subject)> objection_to{};
 };
 
 struct redrive_stream {

@@ -7,10 +7,12 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/client/api_response.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/sourcing_name.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/subject/account_functions.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -43,6 +45,16 @@ std::optional<consumer_created> read_consumer_created(const api_response& info) 
 
 std::string below_prefix(const std::string& prefix, const std::string& rest) {
   return prefix + (prefix.ends_with('.') ? "" : ".") + rest;
+}
+
+/// A consumer of any stream may deliver to a subject that a user has chosen. The source must not
+/// copy or acknowledge such messages: its user may have no right to them.
+bool is_reply_of_other_origin(const stream_source& source, std::string_view reply) {
+  if (!source.consumer || source.external) return false;
+  if (const auto ack = parse_ack_subject(reply)) return ack->stream != source.name;
+  if (!reply.starts_with("$JS.FC.")) return false;
+  const token_buffer tokens(reply); // they end with stream, consumer and id
+  return tokens.size() < 3 || tokens[tokens.size() - 3] != source.name;
 }
 
 } // namespace
@@ -160,6 +172,8 @@ void source_core::ask(std::int64_t now) {
   inbox_ = new_reply_subject(wanted.name);
   deliver_subject_ = wanted.deliver_subject;
   if (wanted.sourcing) headers.add("Nats-Required-Api-Level", "4");
+  if (only_reads_origin(host_.stream.config(), config_.name))
+    headers.add(reading_source_header, "true");
   std::string subject = api_subject("CREATE");
   if (!wanted.filter_subject.empty()) subject += "." + wanted.name + "." + wanted.filter_subject;
   request_ = {subject, headers.finish(), to_json(create_consumer_request{config_.name, wanted}),
@@ -293,6 +307,7 @@ void source_core::on_time(std::int64_t now) {
 // Copying.
 
 void source_core::on_message(const published_message& m, std::int64_t now, held_answers& out) {
+  if (is_reply_of_other_origin(config_, m.reply)) return;
   if (phase_ == phase::asking) return on_answer(m, now);
   if (phase_ != phase::copying) return;
   last_heard_ = now;
@@ -304,6 +319,7 @@ void source_core::on_message(const published_message& m, std::int64_t now, held_
 
 void source_core::on_status(const published_message& m, std::int64_t now, held_answers& out) {
   const auto stalled_on = find_header(m.headers, "Nats-Consumer-Stalled");
+  if (stalled_on && is_reply_of_other_origin(config_, *stalled_on)) return;
   if (const auto sent = find_header(m.headers, "Nats-Last-Consumer")) {
     if (parse_sequence_text(*sent) != deliveries_) return retry({}, now);
     caught_up_ = caught_up_ || lag_ < near_the_end;

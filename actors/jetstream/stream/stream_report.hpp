@@ -56,6 +56,7 @@ public:
     consumer_core* const one = consumers.find(name);
     if (one == nullptr) return;
     out_->consumers.push_back(one->info(out_->info.ts.unix_ns()));
+    add_jobs(*one);
     if (one->order() != nullptr) out_->keys = one->order()->notable_keys();
     const stream_seq oldest = one->oldest_message();
     out_->oldest.sequence = value(oldest);

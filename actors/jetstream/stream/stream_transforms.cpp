@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/jetstream/stream/message_search.hpp"
+#include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/direct_get.hpp"
 #include "protocol/jetstream/reserved_subject.hpp"
 
@@ -17,6 +18,7 @@ stream_transforms::stream_transforms(const stream_config& config) {
   };
   input_ = make(config.subject_transform);
   republish_ = make(config.republish);
+  is_confined_ = is_confined(config.metadata);
 }
 
 /// For {{random(n)}}.
@@ -38,6 +40,7 @@ void stream_transforms::republish(const stream_config& config, const storage::me
   const bool headers_only = config.republish->headers_only;
   write_republish_headers(headers_, config.name, as_stored_message(m), value(previous),
                           headers_only);
+  if (is_confined_ && !m.headers.empty()) headers_ = confined_republish_headers(headers_);
   out.add(answer_kind::only_if_committed, *to, headers_,
           headers_only ? std::string_view{} : m.body);
 }

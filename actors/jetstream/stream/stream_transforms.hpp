@@ -33,6 +33,7 @@ private:
   std::optional<subject_transform> input_, republish_;
   std::uint64_t chance_ = 0;
   std::string headers_;
+  bool is_confined_ = false;
 };
 
 } // namespace troupe::jetstream

@@ -1,11 +1,20 @@
 """What the monitoring port of a node says. A page that is missing or broken is None: each caller has another source."""
 
+import base64
 import http.client
 import json
+import os
 from typing import Any
 from urllib.parse import urlsplit
 
 PAGE_MAX = 64 << 20
+
+
+def credentials() -> dict[str, str]:
+    if token := os.environ.get("TROUPE_MONITOR_TOKEN", "").strip():
+        return {"Authorization": f"Bearer {token}"}
+    login = os.environ.get("TROUPE_MONITOR_LOGIN")
+    return {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()} if login else {}
 
 
 def fetch(monitor: str | None, page: str) -> Any:
@@ -23,7 +32,7 @@ def answer(monitor: str | None, page: str, deadline: float = 2) -> tuple[int, An
     try:
         connection = kind(parts.hostname or "", parts.port, timeout=deadline)
         try:
-            connection.request("GET", f"{parts.path.rstrip('/')}/{page}")
+            connection.request("GET", f"{parts.path.rstrip('/')}/{page}", headers=credentials())
             response = connection.getresponse()
             text = response.read(PAGE_MAX)
             return response.status, json.loads(text) if text.startswith(b"{") else None

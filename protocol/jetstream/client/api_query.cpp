@@ -68,6 +68,10 @@ api_query stream_purge_query(std::string_view stream, std::string_view filter) {
   return {"STREAM.PURGE." + std::string(stream), query_body("filter", filter), after_silence::fail};
 }
 
+api_query consumer_names_query(std::string_view stream, std::uint64_t offset) {
+  return repeatable_query({"CONSUMER.NAMES", stream}, query_body("offset", offset));
+}
+
 api_query consumer_list_query(std::string_view stream, std::uint64_t offset) {
   return repeatable_query({"CONSUMER.LIST", stream}, query_body("offset", offset));
 }

@@ -36,6 +36,7 @@ api_query moves_query(std::string_view stream, std::string_view order);
 api_query stream_create_query(std::string_view stream, std::string config);
 api_query stream_update_query(const stream_config& config);
 api_query stream_purge_query(std::string_view stream, std::string_view filter);
+api_query consumer_names_query(std::string_view stream, std::uint64_t offset);
 api_query consumer_list_query(std::string_view stream, std::uint64_t offset);
 api_query consumer_info_query(std::string_view stream, std::string_view consumer);
 api_query consumer_delete_query(std::string_view stream, std::string_view consumer);

@@ -68,9 +68,9 @@ def number(n: int) -> bytes:
     return bytes([n]) if n < 128 else bytes([n & 127 | 128]) + number(n >> 7)
 
 
-def entry(name: str = "", body: Any = b"", seq: int = 0, time: int = 0) -> bytes:
+def entry(name: str = "", body: Any = b"", seq: int = 0, time: int = 0, headers: str = "") -> bytes:
     data = body if isinstance(body, bytes) else json.dumps(body).encode()
-    return b"".join(map(number, (len(name), 2 * time, seq, 0, len(data)))) + name.encode() + data
+    return b"".join(map(number, (len(name), 2 * time, seq, len(headers), len(data)))) + (name + headers).encode() + data
 
 
 def archive_v2(*entries: bytes, **state: int) -> bytes:

@@ -143,9 +143,27 @@ class Browser:
                   f".some((e) => {json.dumps(texts)}.every((text) => e.innerText.includes(text)))", f"{texts} in {selector}")
 
     def follow(self, text: str) -> None:
-        """Activates the first link or button that begins with the text, by keyboard."""
-        self.wait(f"[...document.querySelectorAll('a, button')].some((a) => a.innerText.startsWith({json.dumps(text)}) && !a.focus())", text)
+        """Activates the first link or button that begins with the text and takes the focus, by keyboard."""
+        self.wait(f"[...document.querySelectorAll('a, button')].some((a) => a.innerText?.startsWith({json.dumps(text)})"
+                  " && !a.focus() && document.activeElement === a)", text)
         self.press("Enter")
+
+    def submit(self, **fields: str) -> None:
+        """Types over the inputs of these names, and presses Enter in the last one."""
+        for name, text in fields.items():
+            self.wait(f"[...document.getElementsByName('{name}')].some((e) => (e.value = '', e.focus(), document.activeElement === e))", name)
+            self.press(*text)
+        self.press("Enter")
+
+    def arrives(self, url: str) -> None:
+        """Waits for a navigation that the page has begun."""
+        def is_there() -> bool:
+            try:
+                return bool(self.value(f"location.href.startsWith({json.dumps(url)}) && document.readyState === 'complete'"))
+            except AssertionError:  # the old document has just ended
+                return False
+
+        wait_until(is_there, url, self.deadline)
 
     def close(self):
         if self.process.poll() is None:

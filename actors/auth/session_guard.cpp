@@ -1,0 +1,72 @@
+#include "actors/auth/session_guard.hpp"
+
+#include "protocol/jetstream/ack_subject.hpp"
+#include "protocol/jetstream/scope_header.hpp"
+
+namespace troupe {
+namespace {
+
+std::shared_ptr<const permission_set> rules_for_answers() {
+  static const std::shared_ptr<const permission_set> shared = [] {
+    config::permissions rules;
+    rules.responses = config::response_permission{-1, std::chrono::minutes(2)};
+    return permission_set::make(rules);
+  }();
+  return shared;
+}
+
+/// The part of a pull's or an ack's subject that names the consumer; empty for any other.
+std::string_view consumer_part_of(std::string_view subject) {
+  if (subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.")) return subject;
+  const auto ack = parse_ack_names(subject);
+  return ack ? std::string_view(subject.data(), ack->consumer.data() + ack->consumer.size())
+             : std::string_view();
+}
+
+} // namespace
+
+session_guard::session_guard() : answers_(rules_for_answers()) {}
+
+guard_verdict session_guard::check(const user_rules& user, const guard_port& port,
+                                   const guarded_message& message, std::chrono::nanoseconds now) {
+  const std::string_view subject = message.subject;
+  const bool is_call = is_below_jetstream(subject);
+  const bool is_bare =
+      message.headers.empty() && (message.reply.empty() || is_inbox_subject(message.reply));
+  if (is_call && is_bare)
+    if (const std::string_view named = consumer_part_of(subject); !named.empty())
+      return check_consumer(user, port, message, named);
+  const bool subject_decides = is_bare && !is_call;
+  if (subject_decides && allowed_.find(subject).has_value()) return {};
+  const bool is_answer =
+      !is_call && answers_.tracked_replies() > 0 && answers_.may_publish(subject, now);
+  guard_verdict verdict = guard_message(user, port, message, is_answer);
+  if (subject_decides && !is_answer && verdict.is_allowed()) allowed_.put(subject, true);
+  return verdict;
+}
+
+guard_verdict session_guard::check_consumer(const user_rules& user, const guard_port& port,
+                                            const guarded_message& message,
+                                            std::string_view named) {
+  for (const known_consumer& known : consumers_)
+    if (known.subject == named && (known.scope.empty() || port.scope_objection().empty()))
+      return {{}, known.scope};
+  guard_verdict verdict = guard_message(user, port, message);
+  if (!verdict.is_allowed()) return verdict;
+  if (consumers_.size() == most_known_consumers) consumers_.erase(consumers_.begin());
+  scoped_ack ack;
+  if (!verdict.scope.empty() && named.starts_with("$JS.ACK."))
+    ack.payload = add_scope(named, "+ACK", ack.header_bytes, verdict.scope);
+  consumers_.push_back({std::string(named), verdict.scope, std::move(ack)});
+  return verdict;
+}
+
+const scoped_ack* session_guard::known_ack(std::string_view subject) const {
+  for (const known_consumer& known : consumers_)
+    if (!known.ack.payload.empty() && subject.starts_with(known.subject)
+        && consumer_part_of(subject).size() == known.subject.size())
+      return &known.ack;
+  return nullptr;
+}
+
+} // namespace troupe

@@ -1,0 +1,57 @@
+// The state that one session adds to `request_guard.hpp`: the requests that it may answer, and the
+// subjects that it has lately been allowed.
+//
+// Pure; time is an argument. `permission_state` and `verdict_cache` bound its memory.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/auth/permission_core.hpp"
+#include "actors/auth/request_guard.hpp"
+#include "actors/auth/role_subjects.hpp"
+
+namespace troupe {
+
+class session_guard {
+public:
+  session_guard();
+
+  guard_verdict check(const user_rules& user, const guard_port& port,
+                      const guarded_message& message, std::chrono::nanoseconds now);
+  /// Whether `check` has lately allowed such a message without headers.
+  bool knows(std::string_view subject, std::string_view reply) {
+    return (reply.empty() || is_inbox_subject(reply)) && allowed_.find(subject).has_value();
+  }
+  /// For a plain ack that `check` has lately allowed with a scope; else nullptr. Ask for the
+  /// account's `scope_objection` first. Valid until the next call of a mutating member.
+  const scoped_ack* known_ack(std::string_view subject) const;
+  /// The session may answer there for two minutes, any number of times.
+  void on_request(std::string_view reply, std::chrono::nanoseconds now) {
+    answers_.on_delivered(reply, now);
+  }
+  /// Call it when the rights or the account's imports change.
+  void forget_verdicts() {
+    allowed_ = {};
+    consumers_.clear();
+  }
+
+private:
+  /// Pulls or acks of one consumer that were allowed. A scope costs a hash.
+  struct known_consumer {
+    std::string subject, scope; // the subject up to its name
+    scoped_ack ack{};
+  };
+  static constexpr size_t most_known_consumers = 8;
+
+  guard_verdict check_consumer(const user_rules& user, const guard_port& port,
+                               const guarded_message& message, std::string_view named);
+
+  permission_state answers_;
+  verdict_cache allowed_;
+  std::vector<known_consumer> consumers_; // the oldest first
+};
+
+} // namespace troupe

@@ -1,0 +1,33 @@
+// One request of the console: checks the user's rights, and then works as a command does, through a
+// `command_session`. No subscriber sees its API calls or their answers.
+//
+// One thread of the server, which waits.
+#pragma once
+
+#include <atomic>
+#include <string>
+#include <string_view>
+
+#include "actors/jetstream/operator/command_session.hpp"
+#include "actors/jetstream/operator/console_request.hpp"
+#include "actors/session/node_context.hpp"
+
+namespace troupe::jetstream {
+
+struct console_caller {
+  const node_context* node = nullptr; // outlives the reactors
+  user_rules_ptr user{};
+  std::string identity{}, name{}, address{};
+
+  void audit(std::string_view action, std::string_view object, std::string_view refusal) const;
+};
+
+/// In the shape of the API's errors.
+std::string console_error(int code, std::string_view description);
+
+/// The answer's JSON, which may be an error of the API. Errors: `io_failed` after silence, and
+/// `unavailable`.
+result<std::string> run_console(const command_session::parts& server, const console_caller& caller,
+                                const console_request& request, const std::atomic<bool>& stopping);
+
+} // namespace troupe::jetstream

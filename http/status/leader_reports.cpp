@@ -1,0 +1,325 @@
+#include "http/status/leader_reports.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "protocol/text.hpp"
+
+namespace troupe::http {
+namespace {
+
+constexpr std::size_t most_leader_bytes = 1024 * 1024;
+constexpr std::chrono::seconds leader_timeout{5};
+constexpr std::chrono::milliseconds relay_wait{500};
+constexpr std::size_t most_relays = 3;
+
+/// A message above `max_payload` would close a leaf connection. The rest is for the envelope.
+std::size_t bytes_for_a_leaf(const config::server_options& options) {
+  if (options.max_payload <= 0) return most_leader_bytes;
+  return std::clamp<std::size_t>(static_cast<std::size_t>(options.max_payload) / 2, 1,
+                                 most_leader_bytes);
+}
+
+/// The other server chose its id, and it becomes a token of a subject.
+bool has_plain_id(const observe::jetstream_peer& peer) {
+  return std::ranges::all_of(peer.server_id, [](char c) { return is_letter(c) || is_digit(c); });
+}
+
+/// The own cluster's if it has any: a gateway may lead to another domain.
+std::vector<observe::jetstream_peer> relays_among(const std::vector<observe::jetstream_peer>& peers,
+                                                  const std::vector<link_state>& links) {
+  std::vector<observe::jetstream_peer> routed, remote;
+  for (const observe::jetstream_peer& peer : peers) {
+    if (peer.is == observe::jetstream_peer::relation::nats_server || !has_plain_id(peer)) continue;
+    const bool is_routed = std::ranges::any_of(
+        links, [&](const link_state& one) { return one.kind == "route" && one.peer == peer.name; });
+    auto& to = is_routed ? routed : remote;
+    if (to.size() < most_relays) to.push_back(peer);
+  }
+  return routed.empty() ? remote : routed;
+}
+
+/// Empty unless a route or gateway of this very server leads there.
+std::string linked_server_id(const std::vector<observe::jetstream_peer>& peers,
+                             const std::string& name) {
+  for (const observe::jetstream_peer& peer : peers)
+    if (peer.name == name && peer.is == observe::jetstream_peer::relation::replicates
+        && has_plain_id(peer))
+      return peer.server_id;
+  return {};
+}
+
+/// `by_name`: the server that is to answer a request to all; empty in a request to one.
+std::string leader_request_body(const leader_question& question,
+                                const config::server_options& options, std::string_view by_name,
+                                bool is_relayed = false) {
+  return compact_document([&](json_writer& w) {
+    w.member_if("account", question.account);
+    w.member_if("stream", question.stream);
+    w.member_if("consumer", question.consumer);
+    w.member_if("search", question.search);
+    w.member_if("limit", question.limit);
+    w.member_if("no_login", !options.identity.monitoring.login);
+    w.member_if("relay", is_relayed);
+    if (by_name.empty()) return;
+    w.member("server_name", by_name);
+    w.member("exact_match", true);
+    w.member_if("domain", options.js.domain);
+    w.member_if("no_domain", options.js.domain.empty());
+    w.member("max_bytes", bytes_for_a_leaf(options));
+  });
+}
+
+observe::jetstream_query query_for_places(const leader_question& question) {
+  return {.depth = observe::jetstream_depth::statuses,
+          .account = question.account,
+          .stream = question.stream,
+          .with_cluster_streams = true};
+}
+
+/// The streams of the question, with their leaders; `all` answers `query_for_places`.
+std::vector<observe::cluster_stream> places_of_streams(const leader_question& question,
+                                                       const observe::jetstream_snapshot& all,
+                                                       const std::string& self) {
+  std::vector<observe::cluster_stream> out;
+  if (all.is_clustered() && all.replication) {
+    for (const observe::cluster_stream& stream : all.replication->streams)
+      if ((question.account.empty() || stream.account == question.account)
+          && (question.stream.empty() || stream.name == question.stream))
+        out.push_back(stream);
+    return out;
+  }
+  for (const observe::jetstream_account_snapshot& account : all.accounts)
+    for (const observe::stream_status& status : account.statuses) {
+      observe::cluster_stream& stream = out.emplace_back();
+      stream.account = account.name;
+      stream.name = status.name;
+      stream.servers.push_back(self);
+      if (status.offline.empty()) stream.leader = self;
+    }
+  return out;
+}
+
+bool has_whole_catalog(const observe::jetstream_snapshot& all) {
+  return !all.is_clustered() || all.meta->counts_as_current;
+}
+
+} // namespace
+
+result<leader_request> read_leader_request(json_options& in) {
+  leader_request out{{in.text("account"), in.text("stream"), in.text("consumer"), in.text("search"),
+                      in.unsigned_integer("limit")},
+                     in.unsigned_integer("max_bytes"),
+                     in.flag("no_login"),
+                     in.flag("no_domain"),
+                     in.flag("relay")};
+  if (out.question.limit == 0 && (out.question.account.empty() || out.question.stream.empty()))
+    return error{errc::malformed, "give a limit for a list, or an account and a stream"};
+  return out;
+}
+
+result<std::string> leader_reports::backlogz(const leader_question& question,
+                                             observe::wall_time now) {
+  const auto node = source_.node();
+  if (!node) return node.error();
+  const auto all = source_.jetstream(query_for_places(question));
+  if (!all) return all.error();
+  if (!*all && !node->options->jetstream) return ask_relay(question, *node->options, now);
+  backlogz_view view;
+  view.now = now;
+  view.knows_all_streams = *all && has_whole_catalog(**all);
+  if (!*all) return render_backlogz(question, view);
+  const std::string& self = node->server_name;
+  view.streams = places_of_streams(question, **all, self);
+  // Followers too: the directory learns of a new leader a moment late.
+  std::set<std::string> others;
+  for (const observe::cluster_stream& stream : view.streams)
+    others.insert(stream.servers.begin(), stream.servers.end());
+  others.erase(self);
+  view.answers.push_back(own_answer(self, list_here(question, most_leader_bytes, now)));
+  if (!others.empty())
+    for (server_answer& one : ask(others, question, *node->options, *(*all)->meta))
+      view.answers.push_back(std::move(one));
+  return render_backlogz(question, view);
+}
+
+result<std::string> leader_reports::leaderz(const leader_question& question,
+                                            observe::wall_time now) {
+  const auto node = source_.node();
+  if (!node) return node.error();
+  const auto all = source_.jetstream(query_for_places(question));
+  if (!all) return all.error();
+  if (!*all && !node->options->jetstream) return ask_relay(question, *node->options, now);
+  const auto without_server = [](std::string_view state) {
+    return render_leaderz(own_answer("", answer_without_figures(state)));
+  };
+  if (!*all) return without_server(leader_state::not_found);
+  const auto places = places_of_streams(question, **all, node->server_name);
+  if (places.empty())
+    return without_server(has_whole_catalog(**all) ? leader_state::not_found
+                                                   : leader_state::no_leader);
+  // The only server of an offline stream knows the reason.
+  const std::string& server =
+      places[0].servers.size() == 1 ? places[0].servers[0] : places[0].leader;
+  if (server.empty()) return without_server(leader_state::no_leader);
+  if (server == node->server_name)
+    return render_leaderz(own_answer(server, report_here(question, now)));
+  return render_leaderz(ask({server}, question, *node->options, *(*all)->meta).front());
+}
+
+result<std::string> leader_reports::serve(const leader_request& request, observe::wall_time now) {
+  const auto node = source_.node();
+  if (!node) return node.error();
+  const config::server_options& options = *node->options;
+  if (request.needs_no_domain && !options.js.domain.empty())
+    return error{errc::not_found, "filtered response"};
+  if (request.lacks_login && options.identity.monitoring.login)
+    return answer_without_figures(leader_state::login_required);
+  if (request.is_relayed && options.jetstream) return relay(request.question, now);
+  const std::size_t max_bytes = request.max_bytes == 0
+                                    ? most_leader_bytes
+                                    : std::min(request.max_bytes, bytes_for_a_leaf(options));
+  if (request.question.limit > 0) return list_here(request.question, max_bytes, now);
+  auto report = report_here(request.question, now);
+  if (report && report->size() > max_bytes) return answer_without_figures(leader_state::too_large);
+  return report;
+}
+
+result<std::string> leader_reports::list_here(const leader_question& question,
+                                              std::size_t max_bytes, observe::wall_time now) {
+  const std::lock_guard lock(table_mutex_);
+  if (!table_ || std::chrono::steady_clock::now() >= table_expires_) {
+    table_.reset();
+    const auto status = board_.current(now);
+    // The streams would keep this thread waiting as they did the survey.
+    if (!status->evidence.failure.empty())
+      return error{errc::unavailable, status->evidence.failure};
+    counted_ = std::chrono::steady_clock::now();
+    const auto all =
+        source_.jetstream({.depth = observe::jetstream_depth::consumers, .only_led = true});
+    if (!all) return all.error();
+    if (!*all) return answer_without_figures(leader_state::no_leader);
+    table_.emplace(*all, status->problems);
+    table_expires_ = std::chrono::steady_clock::now() + table_->reuse_time();
+  }
+  return table_->answer(question, max_bytes, std::chrono::steady_clock::now() - counted_);
+}
+
+result<std::string> leader_reports::report_here(const leader_question& question,
+                                                observe::wall_time now) {
+  using depth = observe::jetstream_depth;
+  const auto status = board_.current(now);
+  const auto all =
+      source_.jetstream({.depth = question.consumer.empty() ? depth::streams : depth::consumers,
+                         .account = question.account,
+                         .stream = question.stream,
+                         .consumer = question.consumer,
+                         .only_led = true});
+  if (!all) return all.error();
+  if (!*all) return answer_without_figures(leader_state::no_leader);
+  return answer_leaderz(question, **all, *status, board_);
+}
+
+std::vector<server_answer> leader_reports::ask(const std::set<std::string>& servers,
+                                               const leader_question& question,
+                                               const config::server_options& options,
+                                               const observe::meta_snapshot& meta) {
+  const std::vector<observe::jetstream_peer> linked = source_.jetstream_peers();
+  std::map<std::string, std::string> bodies; // for the servers that are up
+  for (const std::string& server : servers) {
+    const auto member = std::ranges::find(meta.group.replicas, server, &replica_info::name);
+    if (member != meta.group.replicas.end() && member->offline) continue;
+    const std::string id = linked_server_id(linked, server);
+    const std::string body = leader_request_body(question, options, id.empty() ? server : "");
+    bodies[server] = body;
+    if (!id.empty()) send(server, "$SYS.REQ.SERVER." + id + ".LEADERZ", body);
+    else if (body.size() <= bytes_for_a_leaf(options))
+      send(server, "$SYS.REQ.SERVER.PING.LEADERZ", body);
+  }
+  std::unique_lock lock(inbox_->mutex);
+  inbox_->changed.wait_for(lock, reply_cache::longest_wait, [&] {
+    return std::ranges::none_of(bodies, [&](const auto& one) {
+      return inbox_->answers.is_awaited(one.first, one.second, std::chrono::steady_clock::now());
+    });
+  });
+  const auto now = std::chrono::steady_clock::now();
+  std::vector<server_answer> out;
+  out.reserve(servers.size());
+  for (const std::string& server : servers)
+    out.push_back(bodies.contains(server) ? inbox_->answers.latest(server, bodies[server], now)
+                                          : server_answer{server, request_outcome::down});
+  return out;
+}
+
+result<std::string> leader_reports::ask_relay(const leader_question& question,
+                                              const config::server_options& options,
+                                              observe::wall_time now) {
+  const std::string body = leader_request_body(question, options, {}, true);
+  const auto status = board_.current(now);
+  backlogz_view failed;
+  failed.now = now;
+  failed.knows_all_streams = false;
+  for (const auto& peer : relays_among(source_.jetstream_peers(), status->evidence.links)) {
+    send(peer.name, "$SYS.REQ.SERVER." + peer.server_id + ".LEADERZ", body, relay_wait);
+    std::unique_lock lock(inbox_->mutex);
+    inbox_->changed.wait_for(lock, relay_wait, [&] {
+      return !inbox_->answers.is_awaited(peer.name, body, std::chrono::steady_clock::now());
+    });
+    server_answer got = inbox_->answers.latest(peer.name, body, std::chrono::steady_clock::now());
+    lock.unlock();
+    const leader_answer told(got);
+    if (told.state() == leader_state::not_found) return render_leaderz(got);
+    if (told.is_stale()) got.body.reset(); // its page would call old figures current
+    else if (told.figures()["report"].exists()) return told.figures()["report"].json();
+    failed.answers.push_back(std::move(got));
+  }
+  if (question.limit > 0) return render_backlogz(question, failed);
+  if (!failed.answers.empty()) return render_leaderz(failed.answers.front());
+  return render_leaderz(own_answer("", answer_without_figures(leader_state::no_leader)));
+}
+
+result<std::string> leader_reports::relay(const leader_question& question, observe::wall_time now) {
+  const auto page = question.limit > 0 ? backlogz(question, now) : leaderz(question, now);
+  if (!page && page.error().code != errc::not_found) return page.error();
+  if (!page) return answer_without_figures(leader_state::not_found);
+  if (page->size() > most_leader_bytes) return answer_without_figures(leader_state::too_large);
+  return compact_document([&](json_writer& w) {
+    w.member("state", leader_state::ok);
+    w.key("report");
+    w.raw(*page);
+  });
+}
+
+void leader_reports::send(const std::string& server, const std::string& subject,
+                          const std::string& body, std::chrono::milliseconds wait) {
+  {
+    const std::lock_guard lock(inbox_->mutex);
+    if (!inbox_->answers.begin(server, body, std::chrono::steady_clock::now(), wait)) return;
+  }
+  const auto on_reply = [to = inbox_, server, body](const result<std::string_view>& reply) {
+    server_answer ended{server, request_outcome::timed_out};
+    if (reply && reply->size() <= 2 * most_leader_bytes) {
+      ended.outcome = request_outcome::answered;
+      ended.body = std::make_shared<const std::string>(*reply);
+    } else if (!reply && reply.error().code == errc::not_found) {
+      ended.outcome = request_outcome::no_responders;
+    }
+    const std::lock_guard lock(to->mutex);
+    to->answers.on_ended(body, std::move(ended), std::chrono::steady_clock::now());
+    to->changed.notify_all();
+  };
+  source_.ask_system(subject, body, leader_timeout, on_reply);
+}
+
+void leader_reports::forget_old() {
+  const auto now = std::chrono::steady_clock::now();
+  if (const std::unique_lock idle(table_mutex_, std::try_to_lock); idle && now >= table_expires_)
+    table_.reset();
+  const std::lock_guard lock(inbox_->mutex);
+  inbox_->answers.forget_old(now);
+}
+
+} // namespace troupe::http

@@ -1,0 +1,74 @@
+// Gets the figures of /backlogz and /leaderz from the leaders of streams, over the system account,
+// and answers such requests of other servers. Nothing is counted or sent until a page asks.
+//
+// Any thread that may wait for the reactors. A page waits for other servers at most
+// `reply_cache::longest_wait`; a later answer serves the next page. A server without JetStream has
+// no catalog, so it asks a relay, a peer with JetStream, for the whole page.
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "http/endpoints/backlogz.hpp"
+#include "http/json_options.hpp"
+#include "http/monitor_source.hpp"
+
+namespace troupe::http {
+
+/// The options of LEADERZ.
+struct leader_request {
+  leader_question question;
+  std::size_t max_bytes = 0;    // 0: no leaf connection lies between the servers
+  bool lacks_login = false;     // the asker shows the answer to everybody
+  bool needs_no_domain = false; // the system account's filter `domain` cannot say this
+  bool is_relayed = false;      // for the whole page, as the `report` of the answer
+};
+result<leader_request> read_leader_request(json_options& in);
+
+class leader_reports {
+public:
+  leader_reports(monitor_source& source, status_board& board) : source_(source), board_(board) {}
+
+  result<std::string> backlogz(const leader_question& question, observe::wall_time now);
+  result<std::string> leaderz(const leader_question& question, observe::wall_time now);
+  /// Of this server's streams, unless the request is relayed.
+  result<std::string> serve(const leader_request& request, observe::wall_time now);
+  /// Frees the figures that no page has asked for lately.
+  void forget_old();
+
+private:
+  /// Requests may outlive the pages.
+  struct inbox {
+    std::mutex mutex;
+    std::condition_variable changed;
+    reply_cache answers;
+  };
+
+  result<std::string> list_here(const leader_question& question, std::size_t max_bytes,
+                                observe::wall_time now);
+  result<std::string> report_here(const leader_question& question, observe::wall_time now);
+  std::vector<server_answer> ask(const std::set<std::string>& servers,
+                                 const leader_question& question,
+                                 const config::server_options& options,
+                                 const observe::meta_snapshot& meta);
+  result<std::string> ask_relay(const leader_question& question,
+                                const config::server_options& options, observe::wall_time now);
+  result<std::string> relay(const leader_question& question, observe::wall_time now);
+  void send(const std::string& server, const std::string& subject, const std::string& body,
+            std::chrono::milliseconds wait = reply_cache::longest_wait);
+
+  monitor_source& source_;
+  status_board& board_;
+  const std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>();
+  std::mutex table_mutex_; // of the next three; held while the streams report
+  std::optional<backlog_table> table_;
+  reply_cache::time_point counted_, table_expires_;
+};
+
+} // namespace troupe::http

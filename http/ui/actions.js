@@ -1,0 +1,147 @@
+// The console's changes. Each asks in a dialog, which also shows the server's refusal.
+import { badge, button, el, facts, field, form, heading, note, toast, update } from "./dom.js";
+import { counted, moment, span } from "./format.js";
+import { call, deleteKey, header, redrive } from "./jetstream.js";
+import { preview, visible } from "./payload.js";
+import { access, codeOf, ServerError, textOf } from "./session.js";
+
+/**
+ * @import {Child} from "./dom.js"
+ * @import {Message, Redriven} from "./jetstream.js"
+ * @typedef {{values: Record<string, string>, show: (nodes: Child[]) => void, isOpen: () => boolean}} Run
+ */
+
+/** Has the frame load the view again. */
+export const reload = () => window.dispatchEvent(new Event("outdated"));
+
+/** The text of a refusal names the missing right. @param {unknown} error */
+export function failure(error) {
+  const user = codeOf(error) === 403 ? access.user : undefined;
+  return el("article", { class: `card problem failure ${user ? "warning" : "critical"}`, role: "alert" },
+    el("div", { class: "head" }, badge(user ? "refused" : "failed", ""), el("h3", {}, textOf(error))),
+    user && note(`You are ${user.name} in the account ${user.account}. Your roles: ${user.roles.join(", ") || "none"}.`));
+}
+
+/**
+ * `run` returns the text of its success, or nothing to leave its output in sight.
+ * @param {string} title @param {Child[]} body @param {string} verb @param {string} style @param {(run: Run) => Promise<string | undefined>} run
+ */
+function ask(title, body, verb, style, run) {
+  const dialog = /** @type {HTMLDialogElement} */ (el("dialog", { class: "card", "aria-label": title }));
+  const output = el("div", { role: "status" });
+  const cancel = /** @type {HTMLElement} */ (button("Cancel", () => dialog.close()));
+  const accept = el("button", { class: `action ${style}` }, verb);
+  /** @param {Record<string, string>} values */
+  async function submit(values) {
+    accept.setAttribute("disabled", "");
+    update(cancel, ["Close"]);
+    cancel.focus();
+    try {
+      const done = await run({ values, show: (nodes) => update(output, nodes), isOpen: () => dialog.open });
+      if (done) {
+        dialog.close();
+        toast(done);
+      }
+    } catch (error) {
+      output.append(failure(error), [0, 504].includes(codeOf(error)) ? note("The change may have happened nevertheless.") : "");
+      if (!dialog.open) toast(`${verb} failed: ${textOf(error)}`);
+    }
+    reload();
+  }
+  dialog.append(form({}, submit, heading(title), ...body, output, el("div", { class: "buttons" }, cancel, accept)));
+  dialog.addEventListener("close", () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+  cancel.focus(); // a second Enter must not confirm
+}
+
+/** @param {string} stream @param {Message} m */
+const summary = (stream, m) => facts([["Account", access.user?.account], ["Stream", stream], ["Subject", visible(m.subject)], ["Payload", preview(m.data)]], "");
+
+/** @param {string} stream @param {Message} m */
+export const deleteButton = (stream, m) => button("Delete", () => ask(`Delete message ${m.seq}?`,
+  [summary(stream, m), note("No consumer gets it afterwards. This cannot be undone.")], "Delete", "danger", async () => {
+    await call("STREAM.MSG.DELETE", [stream], { seq: m.seq });
+    return `Deleted message ${m.seq}`;
+  }), "danger");
+
+/** A stored subject may have wildcards or invalid UTF-8; as a filter it would then match others. @param {string} subject */
+export const isLiteral = (subject) => !/(^|\.)[*>](\.|$)|\ufffd/.test(subject);
+
+/** Not in a mirror, whose subjects are its origin's. @param {string} stream @param {Message} m the key's last revision */
+export const deleteKeyButton = (stream, m) => isLiteral(m.subject) && m.subject.startsWith(`$KV.${stream.slice("KV_".length)}.`) && !header(m, "KV-Operation")
+  && button("Delete", () => ask("Delete this key?", [summary(stream, m), note("Watchers are told. It fails if the key has changed meanwhile.")], "Delete", "danger",
+    () => deleteKey(m).then(() => "Deleted the key")), "danger");
+
+/** A revision that is written meanwhile stays. @param {string} stream @param {Message} m */
+export const purgeButton = (stream, m) => isLiteral(m.subject) && button("Purge", () => ask(`Purge this key up to revision ${m.seq}?`,
+  [summary(stream, m), note("This revision and all older ones are removed. Watchers and mirrors are not told. This cannot be undone.")], "Purge", "danger",
+  async () => `Purged ${counted((await call("STREAM.PURGE", [stream], { filter: m.subject, seq: m.seq + 1 })).purged, "revision")}`), "danger");
+
+const pausesMs = [300e3, 3600e3, 86400e3, 7 * 86400e3];
+
+/** @param {{name: string, stream_name: string, paused?: boolean}} consumer */
+export function pauseButton({ name, stream_name: stream, paused }) {
+  if (paused) {
+    return button("Resume", () => ask(`Resume ${name} of ${stream}?`, [note("It delivers again at once.")], "Resume", "primary", async () => {
+      await call("CONSUMER.PAUSE", [stream, name], {});
+      return `Resumed ${name}`;
+    }));
+  }
+  return button("Pause", () => ask(`Pause ${name} of ${stream}?`, [note("It delivers nothing meanwhile. The stream's limits still remove messages."),
+    el("label", {}, "For", el("select", { name: "ms" }, ...pausesMs.map((ms) => el("option", { value: ms }, span(ms)))))], "Pause", "primary", async ({ values }) => {
+    const until = new Date(Date.now() + Number(values.ms)).toISOString();
+    const answer = await call("CONSUMER.PAUSE", [stream, name], { pause_until: until });
+    if (!answer.paused) throw new ServerError("by the server's clock this pause is over already", 400);
+    return `Paused ${name} until ${moment(until)}`;
+  }));
+}
+
+const mostFailures = 20;
+
+/** @param {Redriven} result @param {string} verb */
+const tally = ({ sent = 0, failed = 0, failures = [], warning, more }, verb) => [
+  el("p", {}, `${more ? "At least " : ""}${counted(sent, "letter")} ${verb}.`, failed > 0 && ` Staying: ${counted(failed, "letter")}.`),
+  failures.length > 0 && el("ul", {}, ...failures.map((one) => el("li", {}, `Message ${one.seq}: ${visible(one.reason)}`))), warning && note(warning)];
+
+/** @param {object} request @param {Run} run */
+async function redriveAll(request, { values, show, isOpen }) {
+  const total = { sent: 0, failed: 0, failures: /** @type {NonNullable<Redriven["failures"]>} */ ([]) };
+  /** @type {Redriven} */
+  let part = {};
+  do {
+    part = await redrive({ ...request, origin: values.origin.trim(), next: part.next, last: part.last });
+    total.sent += part.sent ?? 0;
+    total.failed += part.failed ?? 0;
+    total.failures = [...total.failures, ...(part.failures ?? [])].slice(0, mostFailures);
+    show([...tally({ ...part, ...total }, "sent back"), part.more && !part.error && note("Going on. Close this to stop.")]);
+    if (part.error) throw new ServerError(part.error.description, part.error.code);
+  } while (part.more && isOpen());
+  return isOpen() && (total.failed > 0 || part.warning) ? undefined : `${counted(total.sent, "letter")} sent back`;
+}
+
+/** @param {string} title @param {object} request */
+function askRedrive(title, request) {
+  const forecast = el("div", { role: "status" }, note("Counting\u2026"));
+  redrive({ ...request, dry_run: true }).then((dry) => {
+    if (dry.error) throw new ServerError(dry.error.description, dry.error.code);
+    update(forecast, tally(dry, `would go back${dry.sent ? ` to ${Object.keys(dry.origins ?? {}).join(", ")}` : ""}`));
+  }).catch((error) => update(forecast, [failure(error)]));
+  ask(title, [note("Each job is stored in its stream again, and then its letter is deleted."), forecast,
+    el("details", {}, el("summary", {}, "If the consumer is gone or has changed"), field("Trust and send only the letters from this stream", { name: "origin" }))],
+  "Redrive", "primary", (run) => {
+    forecast.remove();
+    run.show([note("Sending\u2026")]);
+    return redriveAll(request, run);
+  });
+}
+
+/** @param {Message} m */
+export const isLetter = (m) => header(m, "Troupe-Dead-Stream") !== undefined;
+
+/** @param {string} stream @param {Message} m */
+export const redriveButton = (stream, m) => isLetter(m) && button("Redrive", () => askRedrive(`Redrive letter ${m.seq} of ${stream}?`, { stream, sequence: m.seq }));
+
+/** @param {string} stream @param {string} subject */
+export const redriveAllButton = (stream, subject) =>
+  button("Redrive all", () => askRedrive(`Redrive all letters of ${stream}${subject === ">" ? "" : ` on ${subject}`}?`, { stream, subject }));

@@ -1,0 +1,95 @@
+#include "config/load.hpp"
+#include "test/catch.hpp"
+
+using namespace troupe::config;
+
+namespace {
+
+load_result load_identity_text(const std::string& text) {
+  const auto tree = parse(text, "t.conf", parse_environment{});
+  REQUIRE_FALSE(tree.failure);
+  return load(tree.root);
+}
+
+/// Each case stands alone on line 2.
+void check_identity_faults(const std::string& before, const std::string& after,
+                           const std::map<std::string, std::string>& cases) {
+  for (const auto& [text, why] : cases) {
+    INFO(text);
+    const load_result loaded = load_identity_text(before + "\n" + text + "\n" + after);
+    const std::string said = loaded.to_string();
+    INFO(said);
+    CHECK(loaded.errors.size() == 1);
+    CHECK(said.starts_with("t.conf:2:"));
+    CHECK(said.find(why) != said.npos);
+    CHECK(said.find("s3cret") == said.npos);
+  }
+}
+
+} // namespace
+
+TEST_CASE("identity: a fault in a role names its line", "[config][roles]") {
+  check_identity_faults("identity { roles { r { publish: [a,", "] } } }",
+                        {{"'a..b'", "not a valid subject"},
+                         {"'a queue'", "not a valid subject"},
+                         {"'*a.b'", "whole token"},
+                         {"'*{{namespace()}}'", "whole token"},
+                         {"'{{name()}}'", "a template is"},
+                         {"'{{claim(team)}}'", "a template is"},
+                         {"'{{claim(/a~2)}}'", "a template is"},
+                         {"'{{namespace()}'", "a template is"},
+                         {"'{{claim(/a)}}{{claim(/b)}}'", "separator"},
+                         {"7", "not string"}});
+  check_identity_faults("identity { roles { r {", "} } }",
+                        {{"streams { 'A*B' {manage: true} }", "only at its end"},
+                         {"streams { '{{namespace()}}*' {manage: true} }", "separator"},
+                         {"streams { A {consumers: '>'} }", "only at its end"},
+                         {"streams { A {write: a} }", "unknown field"},
+                         {"buckets { 'a.b' {read: a} }", "only at its end"},
+                         {"objects { a {read: logo} }", "as a whole"},
+                         {"monitor: 'true'", "not bool"}});
+  check_identity_faults("authorization { users: [{user: u", "}] }",
+                        {{"roles: []", "at least one"}, {"roles: r", "unknown role \"r\""}});
+}
+
+TEST_CASE("identity: a fault in an issuer or in monitoring names its line", "[config][roles]") {
+  const std::string issuer = "identity { roles { r {} }, issuers { i { audience: a, rules: [], "
+                             "url: 'http://[::1]:7/a'";
+  check_identity_faults(issuer, "} } }",
+                        {{"url: 'http://id.example'", "needs https"},
+                         {"url: 'http://127.0.0.1.example'", "needs https"},
+                         {"url: 'http://localhost:s3cret@id.example'", "cannot have a user"},
+                         {"url: id.example", "url has to be"},
+                         {"audience: ''", "audience is empty"},
+                         {"refresh: 5m", "positive duration"},
+                         {"rules: [{claims: {'/a': b}}]", "needs \"roles\""},
+                         {"rules: [{roles: s}]", "unknown role"},
+                         {"rules: [{roles: r, account: A}]", "unknown account"},
+                         {"rules: [{roles: r, claims: {team: a}}]", "no JSON pointer"},
+                         {"rules: [{roles: r, service_account: ''}]", "namespace/name"}});
+  check_identity_faults(issuer + " }", "} }",
+                        {{"j {url: 'http://[::1]:7/a', audience: b, rules: []}", "same tokens"},
+                         {"j {kubernetes: true, rules: []}", "needs \"audience\""}});
+  check_identity_faults("identity {", "}",
+                        {{"monitoring {open_to: '127.0.0.1'}", "no network"},
+                         {"monitoring {issuer: i, client_id: c}", "unknown issuer"},
+                         {"monitoring {client_id: c}", "or neither"},
+                         {"audit {}", "needs \"file\""}});
+}
+
+TEST_CASE("identity: an issuer closes the global account", "[config][roles]") {
+  const load_result loaded = load_identity_text(R"(
+    accounts { SYS { users: [{user: s, password: p}] } }, system_account: SYS
+    identity { roles { r {} }, issuers { i { kubernetes: true, audience: a
+      rules: [{claims: {'/verified': true}, roles: r}] } } })");
+  REQUIRE(loaded.to_string() == "");
+  CHECK(loaded.options.no_auth_user.empty());
+  CHECK(connect_line_bound(loaded.options) == 64 * 1024);
+  CHECK(loaded.options.identity.issuers.at("i").rules.at(0).claims.at("/verified") == "true");
+}
+
+TEST_CASE("identity: a variable of that name stays a variable", "[config][roles]") {
+  const load_result loaded = load_identity_text("identity: n1\nserver_name: $identity\n");
+  CHECK(loaded.to_string() == "");
+  CHECK(loaded.options.server_name == "n1");
+}
