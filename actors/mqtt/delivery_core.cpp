@@ -69,8 +69,8 @@ size_t delivery_core::deliver(const routing::message& m, delivery_terms& terms, 
   delivery how{nullptr, std::move(terms.subscription_ids), std::min(flags.qos, terms.qos),
                flags.retain && terms.retain_as_published};
   buffer* owner = m.owner;
-  const auto message = view_of({m.subject, block, m.payload.substr(block.size())}, m.reply, how,
-                               owner, m.by_import || m.by_service);
+  const auto message =
+      view_of({m.subject, block, m.payload.substr(block.size())}, m.reply, how, owner, m.by_import);
   if (!message) return 0;
   if (!held_) [[likely]]
     return offer(*message, std::move(how), owner, now);

@@ -13,6 +13,7 @@
 #include "actors/routing/message_trace.hpp"
 #include "actors/session/reserved_subjects.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/headers.hpp"
 #include "protocol/nuid.hpp"
 
 namespace troupe::mqtt {
@@ -211,6 +212,8 @@ void mqtt_connection::allow_response(std::string_view block, bool by_import) {
   if (!client_.access.is_restricted()) return;
   // A NATS client may have written the header.
   const std::string_view reply = response_of(block);
+  // Only this header still marks a service import behind a link or the session store.
+  by_import = by_import || (!reply.empty() && find_header(block, "Nats-Request-Info"));
   if (!is_reserved_reply(reply) && !reply.starts_with(internal_prefix))
     client_.access.allow_response(reply, by_import);
 }

@@ -142,6 +142,7 @@ bool exchange::serve(const account_links& importer, const service_import& import
   }
   // The header tells a stream that the request is imported, also if no client has published it.
   if (who.empty() && !requested_dead_letter(*subject, m.payload, m.header_bytes).empty()) who = "{}";
+  if (who.empty() && !mqtt::response_of(m.headers()).empty()) who = "{}"; // the same for a role
   std::string payload;
   if (!who.empty() || !trace_to.empty() || claimed_origin(m.headers()))
     replace_import_headers(there, who.empty() ? std::string(m.headers()) : with_requester(m, who), trace_to, payload);

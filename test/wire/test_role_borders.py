@@ -55,11 +55,12 @@ class Mqtt(StoreCase):
 
 
 class Imports(StoreCase):
-    more = f"""identity {{ roles {{ team {{ publish: "d.>", subscribe: "news", streams {{ T {{ manage: true }} }} }} }} }}
+    more = f"""identity {{ roles {{ team {{ publish: "d.>", subscribe: ["news", "ask"], streams {{ T {{ manage: true }} }} }} }} }}
 accounts {{
-  A {{ jetstream: enabled, users: [{user("team", "roles: [team]")}]
+  A {{ jetstream: enabled, users: [{user("team", "roles: [team]")}], exports: [{{service: ask}}]
       imports: [{{service: {{account: B, subject: in}}, to: d.out}}, {{stream: {{account: B, subject: news}}}}] }}
-  B {{ jetstream: enabled, users: [{user("other")}], exports: [{{service: in}}, {{stream: news}}] }}
+  B {{ jetstream: enabled, users: [{user("other")}], exports: [{{service: in}}, {{stream: news}}]
+      imports: [{{service: {{account: A, subject: ask}}}}] }}
 }}"""
 
     def test_rights_do_not_hold_for_equal_names_of_the_exporter(self):
@@ -69,6 +70,12 @@ accounts {{
         for order in (header(Nats_Rollup="all", Nats_Expected_Stream="T"), header(Nats_Schedule="@every 1h", Nats_Schedule_Target="d.x")):
             self.assertIn(b"imported subject", team.c.send(hpub("d.out", order, "") + b"PING\r\n").read_op())
             team.c.expect(b"PONG\r\n")
+
+    def test_an_importer_opens_no_topic_live_or_stored(self):
+        device, other = self.subscribed("responder", "ask", **login("team")), self.connected(**login("other"))
+        for qos in 0, 1:
+            other.publish("ask", qos=qos, props=[("response", "closed")])
+            self.assertEqual(device.publish(dict(device.receive().props)["response"], qos=1), DENIED)
 
     def test_an_exporter_opens_only_an_inbox(self):
         team, other = self.asker(**nats_login("team")).c, self.asker(**nats_login("other")).c
