@@ -10,8 +10,8 @@ enum class user_field : bool { shown, hidden };
 
 /// CONNECT's argument with the values of pass, password, auth_token, jwt, sig, proxy_sig and nkey
 /// replaced; field names count in any case, and escaped ones are hidden too, as nobody honest
-/// escapes them. So is a JWT in any field. Everything else stays byte for byte. What is no JSON is
-/// cut off where it stops being any, since nobody can tell what the rest is.
+/// escapes them. It also hides a JWT in any field, and keeps all other bytes. It cuts invalid JSON
+/// at the first error, since the rest may hold a secret.
 std::string redact_connect(std::string_view json, user_field user = user_field::shown);
 
 /// Replaces only JWTs of three parts. For a user name: a client may send its token there.

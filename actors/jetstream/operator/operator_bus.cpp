@@ -66,9 +66,7 @@ public:
     if (enters) account_ = frame.body;
     if (enters || seen_.size() >= most_subjects) seen_.clear();
     if (frame.what != bus_frame::kind::message || !observe::is_auditing()) return;
-    const api_call call = parse_api_subject(frame.subject).call;
-    if ((is_changing_call(call) || call == api_call::stream_snapshot
-         || call == api_call::stream_redrive)
+    if (is_changing_call(parse_api_subject(frame.subject).call)
         && seen_.insert(frame.subject).second)
       observe::audit({identity_, {}, "local", account_, "command.call", frame.subject});
   }
