@@ -48,9 +48,10 @@ std::string guard_headers(const role_checks& checks, const guarded_message& mess
   const std::string_view cancelled = said.schedule.scheduler.value_or("");
   const bool needs_right = said.rollup == rollup_kind::all || !target.empty() || !cancelled.empty()
                            || said.schedule.source.has_value() || !said.expected_subject.empty();
-  // The exporter's streams and subjects are not the role's, whatever their names.
+  // Another account's streams and subjects are not the role's, whatever their names.
   if (needs_right && checks.port.is_imported(message.subject) && !checks.rights.manages(any_token))
-    return role_checks::for_field("these headers on an imported subject", checks.manage(any_token));
+    return role_checks::for_field("these headers on an exported or imported subject",
+                                  checks.manage(any_token));
   std::string why = guard_stream_orders(checks, message.subject, said);
   if (why.empty() && !target.empty())
     why = role_checks::for_field("Nats-Schedule-Target", checks.publish(target));

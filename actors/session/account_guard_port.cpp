@@ -1,6 +1,9 @@
 #include "actors/session/account_guard_port.hpp"
 
+#include <algorithm>
+
 #include "actors/session/api_access.hpp"
+#include "protocol/subject/subject.hpp"
 
 namespace troupe {
 
@@ -22,7 +25,12 @@ bool account_guard_port::is_imported(std::string_view subject) const {
   bool found = false;
   if (const auto& links = shard_.links(); links && links->imports.may_serve(subject))
     links->imports.for_each_service(subject, [&](const routing::service_import&) { found = true; });
-  return found;
+  if (found) return true;
+  // Any stream export counts: in operator mode, only another server may have loaded its importer.
+  const routing::account::rules_ptr rules = account_.rules();
+  return std::ranges::any_of(rules->exports, [subject](const config::export_options& one) {
+    return !one.service && matches_filter(subject, one.subject);
+  });
 }
 
 } // namespace troupe

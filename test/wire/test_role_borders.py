@@ -89,6 +89,25 @@ accounts {{
         self.assertEqual(device.publish(dict(device.receive().props)["response"], qos=1), DENIED)
 
 
+class Exports(StreamCase):
+    def test_rights_do_not_hold_for_equal_names_of_the_importer(self):
+        node = self.start(f"""identity {{ roles {{ team {{ publish: "d.>", streams {{ T {{ manage: true }} }} }} }} }}
+accounts {{
+  A {{ jetstream: enabled, users: [{user("team", "roles: [team]")}], exports: [{{stream: "d.out.*"}}, {{service: d.own}}] }}
+  B {{ jetstream: enabled, users: [{user("other")}], imports: [{{stream: {{account: A, subject: "d.out.*"}}}}] }}
+}}""")
+        team, other = (Asker(self, node, **nats_login(name)) for name in ("team", "other"))
+        other.create("T", subjects=["d.>"], allow_msg_schedules=True, allow_rollup_hdrs=True)
+        other.publish("d.kept")
+        rollup = header(Nats_Rollup="all", Nats_Expected_Stream="T")
+        team.c.send(hpub("d.own", rollup, "") + b"PING\r\n").expect(b"PONG\r\n")
+        for order in (rollup, header(Nats_Schedule="@every 1h", Nats_Schedule_Target="d.kept")):
+            self.assertIn(b"exported", team.c.send(hpub("d.out.x", order, "") + b"PING\r\n").read_op())
+            team.c.expect(b"PONG\r\n")
+        team.c.send(hpub("d.out.x", header(Nats_Rollup="sub"), ""))
+        wait_until(lambda: other.api("STREAM.INFO.T")["state"]["messages"] == 2, "both messages")
+
+
 class Leaf(LeafCase):
     def test_a_refused_message_does_not_reach_the_hub(self):
         hub = self.hub()
@@ -118,6 +137,21 @@ class Leaf(LeafCase):
     def test_the_two_ways_to_close_an_alias_of_the_hub(self):
         for way in ({"permissions": "publish { deny: d.alias }"}, {"on_spoke": "mappings { d.alias: other }"}):
             self.assertEqual(self.first_at_the_hub(pub("d.alias"), **way), b"d.STREAM.end")
+
+    def test_the_leaf_login_closes_an_alias_of_a_call(self):
+        leaf = user("leaf", "permissions { publish { deny: [d.mapped, d.imported] } }")
+        hub = self.hub(more=f"""accounts {{
+  A {{ users: [{leaf}, {user("admin")}], mappings {{ d.mapped: "$JS.API.STREAM.PURGE.S" }}
+      imports: [{{service: {{account: B, subject: "$JS.API.STREAM.PURGE.S"}}, to: d.imported}}, {{service: {{account: B, subject: d.end}}}}] }}
+  B {{ users: [{user("other")}], exports: [{{service: "$JS.API.>"}}, {{service: d.end}}] }}
+}}""")
+        spoke = self.spoke(remote(hub, login="leaf:" + nats_login("leaf")["pass"]), more=f"identity {{ {ROLES} }}\n{USERS}")
+        self.linked(spoke)
+        admin, other = (self.client(hub, **nats_login(name)) for name in ("admin", "other"))
+        other.send("SUB $JS.API.> 1\r\nSUB d.end 2\r\n").fence()
+        self.listen(self.client(spoke, **nats_login("admin")), admin, "$JS.API.>", "d.end")
+        self.client(spoke, **nats_login("device")).send(pub("d.mapped") + pub("d.imported") + pub("d.end"))
+        self.assertEqual([one.read_op().split()[1] for one in (admin, other)], [b"d.end"] * 2)
 
 
 class Reloads(ConsumerCase):
