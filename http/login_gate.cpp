@@ -19,6 +19,12 @@ namespace {
 response as_private(response page) {
   page.allow_any_origin = false;
   page.no_store = page.no_sniff = true;
+  if (page.later)
+    page.later = [start = std::move(page.later)](const page_resumer& resume) {
+      start([resume](std::function<response()> rest) {
+        resume([finish = std::move(rest)] { return as_private(finish()); });
+      });
+    };
   return page;
 }
 
@@ -114,8 +120,10 @@ std::optional<credentials> parse_credentials(std::string_view header) {
   return credentials{both.substr(0, colon), both.substr(colon + 1)};
 }
 
-login_gate::login_gate(login_port& port, pages& from, std::string_view base_path)
-    : port_(port), behind_([to = router(from, base_path)](const page_call& call) mutable {
+login_gate::login_gate(login_port& port, pages& from, std::string_view base_path,
+                       page_runner runner)
+    : port_(port),
+      behind_([to = router(from, base_path, std::move(runner))](const page_call& call) mutable {
         return to.handle(call.target, call.accept);
       }),
       base_path_(normalize_base_path(base_path)) {}

@@ -7,7 +7,9 @@
 #include "protocol/text.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <optional>
+#include <utility>
 
 namespace troupe::http {
 
@@ -157,10 +159,26 @@ response healthz(pages& from, const query& q) {
   return json(render_healthz(health), health.status_code);
 }
 
+response render_later(const page_runner& runner, const std::function<response()>& render) {
+  response out;
+  out.later = [runner, render](const page_resumer& resume) {
+    const bool runs = runner([render, resume] {
+      try {
+        resume([page = render()]() mutable { return std::move(page); });
+      } catch (...) { // the monitor reports it, as for any page
+        resume([why = std::current_exception()]() -> response { std::rethrow_exception(why); });
+      }
+    });
+    if (!runs) resume([] { return text(503, "too many pages wait for other servers\n"); });
+  };
+  return out;
+}
+
 struct route {
   std::string_view path;
   const char* counter; // in varz' http_req_stats; null: not counted, as upstream
   response (*serve)(pages&, const query&);
+  bool waits_for_leaders = false;
 };
 
 constexpr route routes[] = {
@@ -185,8 +203,8 @@ constexpr route routes[] = {
     {"/streamz", "/streamz", streamz},
     {"/mqttz", "/mqttz", mqttz},
     {"/historyz", "/historyz", historyz},
-    {"/backlogz", "/backlogz", backlogz},
-    {"/leaderz", "/leaderz", leaderz},
+    {"/backlogz", "/backlogz", backlogz, true},
+    {"/leaderz", "/leaderz", leaderz, true},
     {"/consumerz", "/consumerz", consumerz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };
@@ -205,8 +223,8 @@ std::string normalize_base_path(std::string_view path) {
   return out.empty() ? "/" : out;
 }
 
-router::router(pages& from, std::string_view base_path)
-    : pages_(from), base_path_(normalize_base_path(base_path)) {}
+router::router(pages& from, std::string_view base_path, page_runner runner)
+    : pages_(from), base_path_(normalize_base_path(base_path)), runner_(std::move(runner)) {}
 
 response router::handle(std::string_view target, std::string_view accept) {
   auto parsed = parse_target(target);
@@ -232,6 +250,10 @@ response router::handle(std::string_view target, std::string_view accept) {
                             [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
+  if (found->waits_for_leaders && runner_)
+    return render_later(runner_, [found, from = &pages_, params = parsed->params] {
+      return found->serve(*from, params);
+    });
   return found->serve ? found->serve(pages_, parsed->params) : metrics(pages_, accept);
 }
 

@@ -40,16 +40,21 @@ struct page_call {
   std::string_view ip = {};
 };
 
+/// Hands a job to a thread that may wait. False: the job will not run.
+using page_runner = std::function<bool(std::function<void()> job)>;
+
 class router {
 public:
   /// `base_path` as configured: empty, "/x" or "x/". The pages must outlive the router.
-  router(pages& from, std::string_view base_path);
+  /// With a runner, the pages that wait for stream leaders are `response::later`.
+  router(pages& from, std::string_view base_path, page_runner runner = {});
 
   response handle(std::string_view target, std::string_view accept = {});
 
 private:
   pages& pages_;
   std::string base_path_; // "/" or "/x" without a slash at the end
+  page_runner runner_;
 };
 
 /// "/" for nothing; else with one slash in front and none at the end.

@@ -14,10 +14,13 @@
 #include "actors/system/system_service.hpp"
 #include "config/version.hpp"
 #include "protocol/auth/operator_validity.hpp"
+#include "protocol/text.hpp"
 
 namespace troupe {
 
 namespace {
+
+constexpr std::chrono::milliseconds peer_status_wait{250}, peer_status_timeout{3000};
 
 observe::health_snapshot unhealthy(int code, const char* status, const char* type,
                                    const std::string& text, bool details) {
@@ -281,8 +284,29 @@ http::process_facts monitor_bridge::process() {
   return facts;
 }
 
+std::map<std::string, std::string> monitor_bridge::ask_peers(const std::vector<std::string>& ids) {
+  std::map<std::string, std::string> questions, out;
+  // The other server chose its id, and it becomes a token of a subject.
+  for (const std::string& id : ids)
+    if (std::ranges::all_of(id, [](char c) { return is_letter(c) || is_digit(c); }))
+      questions.try_emplace(id);
+  const auto send = [this](const std::string& id, const reply_handler& then) {
+    const std::string prefix = "$SYS.REQ.SERVER." + id;
+    ask_first({prefix + ".STATUSZ", prefix + ".STATSZ"}, {}, peer_status_timeout, then);
+  };
+  for (const auto& [id, got] : peers_.ask(questions, peer_status_wait, send))
+    if (got.outcome == http::request_outcome::answered && !got.body->empty()) out[id] = *got.body;
+  peers_.forget_old();
+  return out;
+}
+
 void monitor_bridge::ask_system(const std::string& subject, const std::string& body,
                                 std::chrono::nanoseconds timeout, const reply_handler& then) {
+  ask_first({subject}, body, timeout, then);
+}
+
+void monitor_bridge::ask_first(const std::vector<std::string>& subjects, const std::string& body,
+                               std::chrono::nanoseconds timeout, const reply_handler& then) {
   const node_context& context = node_.context();
   const auto service = std::dynamic_pointer_cast<system_service>(context.events);
   const routing::account_ptr account = context.accounts->find(context.policy()->system_account);
@@ -292,8 +316,9 @@ void monitor_bridge::ask_system(const std::string& subject, const std::string& b
     else then(m->body());
   };
   routing::run_on(service->client(), [=](routing::internal_client& client) {
-    if (!client.request(account, {subject, {}, {}, body}, timeout, on_answer))
-      then(error{errc::not_found, {}});
+    for (const std::string& subject : subjects)
+      if (client.request(account, {subject, {}, {}, body}, timeout, on_answer)) return;
+    then(error{errc::not_found, {}});
   });
 }
 

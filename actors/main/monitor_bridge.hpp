@@ -1,5 +1,5 @@
 // Answers the monitoring pages from a running node: asks the reactors by message, adds what the
-// process knows of itself. Its methods run on the monitor's thread.
+// process knows of itself. Its methods run on the threads that render pages.
 #pragma once
 
 #include <atomic>
@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "actors/main/peer_poll.hpp"
 #include "actors/node/node.hpp"
 #include "actors/routing/account.hpp"
 #include "http/monitor_source.hpp"
+#include "http/status/peer_poll.hpp"
 
 namespace troupe {
 
@@ -33,9 +33,7 @@ public:
   uint64_t pinned_account_fails() override { return node_.unpinned_logins(); }
   observe::health_snapshot health(const http::health_request& q) override;
   http::process_facts process() override;
-  std::map<std::string, std::string> ask_peers(const std::vector<std::string>& ids) override {
-    return peers_.ask(node_.context(), ids);
-  }
+  std::map<std::string, std::string> ask_peers(const std::vector<std::string>& ids) override;
   void ask_system(const std::string& subject, const std::string& body,
                   std::chrono::nanoseconds timeout, const reply_handler& then) override;
   std::vector<observe::jetstream_peer> jetstream_peers() override;
@@ -48,13 +46,16 @@ public:
   void note_failure(const std::string& why);
 
 private:
+  /// As `ask_system`, on the first of the subjects that has responders.
+  void ask_first(const std::vector<std::string>& subjects, const std::string& body,
+                 std::chrono::nanoseconds timeout, const reply_handler& then);
   std::vector<routing::account_ptr> accounts(const std::string& only) const;
   result<std::vector<observe::account_snapshot>> snapshots(const http::accounts_request& q);
 
   class node& node_;
   std::atomic<int> monitor_port_;
   observe::wall_time start_;
-  peer_poll peers_;
+  http::peer_poll peers_;
   std::mutex mutex_;  // of what follows
   std::vector<http::certificate_facts> certificates_;
   uint64_t failures_ = 0;

@@ -69,8 +69,9 @@ http::monitor_config process_windows::monitor_config_of(const config::server_opt
 result<process_windows::monitor_ptr> process_windows::open_monitor(
   const http::monitor_config& config) {
   if (config.port == 0) return monitor_ptr();
+  const auto run = [this](std::function<void()> job) { return leader_pages_.run(std::move(job)); };
   auto fresh = std::make_unique<http::monitor_server>(
-    config, http::login_gate(logins_, pages_, config.base_path));
+    config, http::login_gate(logins_, pages_, config.base_path, run));
   if (auto ok = fresh->start(); !ok)
     return error{ok.error().code, "Can't start monitoring: can't listen to the monitor port: "
                                     + ok.error().context};
@@ -246,6 +247,7 @@ void process_windows::close_monitor() {
   std::lock_guard lock(mutex_);
   closed_ = true;
   if (monitor_) monitor_->stop();
+  leader_pages_.stop();
   profiles_.cancel();
   if (profiler_) profiler_->stop();
   logins_.stop();

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <thread>
 
+#include "actors/fetch/wait_pool.hpp"
 #include "actors/main/command_socket.hpp"
 #include "actors/main/login_bridge.hpp"
 #include "actors/main/monitor_bridge.hpp"
@@ -55,6 +56,8 @@ private:
   monitor_bridge bridge_;
   login_bridge logins_{node_};
   http::pages pages_;
+  // A further thread could not send its question.
+  wait_pool leader_pages_{http::reply_cache::most_pending, 256, "pages"};
   http::monitor_config config_;  // of monitor_
   monitor_ptr monitor_;          // nullptr: none
   http::profiles profiles_{pages_};

@@ -52,6 +52,8 @@ std::string linked_server_id(const std::vector<observe::jetstream_peer>& peers,
   return {};
 }
 
+std::string leaderz_subject(const std::string& id) { return "$SYS.REQ.SERVER." + id + ".LEADERZ"; }
+
 /// `by_name`: the server that is to answer a request to all; empty in a request to one.
 std::string leader_request_body(const leader_question& question,
                                 const config::server_options& options, std::string_view by_name,
@@ -228,29 +230,29 @@ std::vector<server_answer> leader_reports::ask(const std::set<std::string>& serv
                                                const config::server_options& options,
                                                const observe::meta_snapshot& meta) {
   const std::vector<observe::jetstream_peer> linked = source_.jetstream_peers();
-  std::map<std::string, std::string> bodies; // for the servers that are up
+  std::map<std::string, std::string> bodies, subjects;
+  std::map<std::string, server_answer> answers;
   for (const std::string& server : servers) {
     const auto member = std::ranges::find(meta.group.replicas, server, &replica_info::name);
-    if (member != meta.group.replicas.end() && member->offline) continue;
     const std::string id = linked_server_id(linked, server);
     const std::string body = leader_request_body(question, options, id.empty() ? server : "");
-    bodies[server] = body;
-    if (!id.empty()) send(server, "$SYS.REQ.SERVER." + id + ".LEADERZ", body);
-    else if (body.size() <= bytes_for_a_leaf(options))
-      send(server, "$SYS.REQ.SERVER.PING.LEADERZ", body);
+    if (member != meta.group.replicas.end() && member->offline) {
+      answers.emplace(server, server_answer{server, request_outcome::down});
+    } else if (id.empty() && body.size() > bytes_for_a_leaf(options)) {
+      answers.emplace(server, server_answer{server});
+    } else {
+      bodies[server] = body;
+      subjects[server] = leaderz_subject(id.empty() ? "PING" : id);
+    }
   }
-  std::unique_lock lock(inbox_->mutex);
-  inbox_->changed.wait_for(lock, reply_cache::longest_wait, [&] {
-    return std::ranges::none_of(bodies, [&](const auto& one) {
-      return inbox_->answers.is_awaited(one.first, one.second, std::chrono::steady_clock::now());
-    });
-  });
-  const auto now = std::chrono::steady_clock::now();
+  const auto send = [&](const std::string& server, const monitor_source::reply_handler& then) {
+    source_.ask_system(subjects.at(server), bodies.at(server), leader_timeout, then);
+  };
+  answers.merge(poll_.ask(bodies, reply_cache::longest_wait, send));
   std::vector<server_answer> out;
-  out.reserve(servers.size());
-  for (const std::string& server : servers)
-    out.push_back(bodies.contains(server) ? inbox_->answers.latest(server, bodies[server], now)
-                                          : server_answer{server, request_outcome::down});
+  out.reserve(answers.size());
+  for (auto& one : answers)
+    out.push_back(std::move(one.second));
   return out;
 }
 
@@ -263,13 +265,10 @@ result<std::string> leader_reports::ask_relay(const leader_question& question,
   failed.now = now;
   failed.knows_all_streams = false;
   for (const auto& peer : relays_among(source_.jetstream_peers(), status->evidence.links)) {
-    send(peer.name, "$SYS.REQ.SERVER." + peer.server_id + ".LEADERZ", body, relay_wait);
-    std::unique_lock lock(inbox_->mutex);
-    inbox_->changed.wait_for(lock, relay_wait, [&] {
-      return !inbox_->answers.is_awaited(peer.name, body, std::chrono::steady_clock::now());
-    });
-    server_answer got = inbox_->answers.latest(peer.name, body, std::chrono::steady_clock::now());
-    lock.unlock();
+    const auto send = [&](const std::string&, const monitor_source::reply_handler& then) {
+      source_.ask_system(leaderz_subject(peer.server_id), body, leader_timeout, then);
+    };
+    server_answer got = poll_.ask({{peer.name, body}}, relay_wait, send).at(peer.name);
     const leader_answer told(got);
     if (told.state() == leader_state::not_found) return render_leaderz(got);
     if (told.is_stale()) got.body.reset(); // its page would call old figures current
@@ -293,33 +292,11 @@ result<std::string> leader_reports::relay(const leader_question& question, obser
   });
 }
 
-void leader_reports::send(const std::string& server, const std::string& subject,
-                          const std::string& body, std::chrono::milliseconds wait) {
-  {
-    const std::lock_guard lock(inbox_->mutex);
-    if (!inbox_->answers.begin(server, body, std::chrono::steady_clock::now(), wait)) return;
-  }
-  const auto on_reply = [to = inbox_, server, body](const result<std::string_view>& reply) {
-    server_answer ended{server, request_outcome::timed_out};
-    if (reply && reply->size() <= 2 * most_leader_bytes) {
-      ended.outcome = request_outcome::answered;
-      ended.body = std::make_shared<const std::string>(*reply);
-    } else if (!reply && reply.error().code == errc::not_found) {
-      ended.outcome = request_outcome::no_responders;
-    }
-    const std::lock_guard lock(to->mutex);
-    to->answers.on_ended(body, std::move(ended), std::chrono::steady_clock::now());
-    to->changed.notify_all();
-  };
-  source_.ask_system(subject, body, leader_timeout, on_reply);
-}
-
 void leader_reports::forget_old() {
   const auto now = std::chrono::steady_clock::now();
   if (const std::unique_lock idle(table_mutex_, std::try_to_lock); idle && now >= table_expires_)
     table_.reset();
-  const std::lock_guard lock(inbox_->mutex);
-  inbox_->answers.forget_old(now);
+  poll_.forget_old();
 }
 
 } // namespace troupe::http

@@ -6,9 +6,7 @@
 // no catalog, so it asks a relay, a peer with JetStream, for the whole page.
 #pragma once
 
-#include <condition_variable>
 #include <cstddef>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -18,6 +16,7 @@
 #include "http/endpoints/backlogz.hpp"
 #include "http/json_options.hpp"
 #include "http/monitor_source.hpp"
+#include "http/status/peer_poll.hpp"
 
 namespace troupe::http {
 
@@ -43,13 +42,6 @@ public:
   void forget_old();
 
 private:
-  /// Requests may outlive the pages.
-  struct inbox {
-    std::mutex mutex;
-    std::condition_variable changed;
-    reply_cache answers;
-  };
-
   result<std::string> list_here(const leader_question& question, std::size_t max_bytes,
                                 observe::wall_time now);
   result<std::string> report_here(const leader_question& question, observe::wall_time now);
@@ -60,12 +52,10 @@ private:
   result<std::string> ask_relay(const leader_question& question,
                                 const config::server_options& options, observe::wall_time now);
   result<std::string> relay(const leader_question& question, observe::wall_time now);
-  void send(const std::string& server, const std::string& subject, const std::string& body,
-            std::chrono::milliseconds wait = reply_cache::longest_wait);
 
   monitor_source& source_;
   status_board& board_;
-  const std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>();
+  peer_poll poll_;
   std::mutex table_mutex_; // of the next three; held while the streams report
   std::optional<backlog_table> table_;
   reply_cache::time_point counted_, table_expires_;

@@ -1,6 +1,8 @@
 """/backlogz and /leaderz: each JetStream server shows the consumers of all. No system account is configured."""
 
+import select
 import signal
+import socket
 import unittest
 from typing import Any
 
@@ -88,6 +90,37 @@ class Backlogs(ReplicaCase):
             node.kill()
         wait_until(lambda: not plain.server.json("/backlogz")["servers"], "no relay")
         self.assertFalse(plain.server.json("/backlogz")["complete"])
+
+    def test_health_is_answered_while_a_page_waits_for_frozen_relays(self) -> None:
+        *members, plain = self.plan([ON] * 3 + [""])
+        for node in members:
+            node.routes = members
+        self.cluster.start(*members)
+        plain.start()
+        viewer = plain.server
+        wait_until(lambda: len(viewer.json("/statusz").get("jetstream_peers", [])) == 3, "three relays")
+        for node in members:
+            node.server.signal(signal.SIGSTOP)
+            self.addCleanup(node.kill)
+        waiting = []
+        for path in ("/backlogz", "/leaderz?stream=S"):
+            page = socket.create_connection((viewer.host, viewer.monitor_port), timeout=30)
+            self.addCleanup(page.close)
+            page.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
+            waiting.append(page)
+        wait_until(lambda: {"/backlogz", "/leaderz"} <= set(viewer.json("/varz")["http_req_stats"]), "both requests")
+        self.assertEqual(viewer.http("/healthz")[0], 200)
+        self.assertEqual(select.select(waiting, [], [], 0)[0], [], "the probe has waited for a page")
+        for page in waiting:
+            self.assertIn(b" 200 OK", page.recv(4096))
+
+    def test_the_pages_are_private_behind_a_login(self) -> None:
+        (node,) = self.plan([ON + 'accounts { SYS { users: [{user: s, password: p}] } }\nsystem_account: SYS\n'
+                             'identity { monitoring { login: true, open_to: ["127.0.0.0/8"] } }'])
+        node.cluster = ""
+        node.start()
+        status, headers, _ = node.server.http("/backlogz")
+        self.assertEqual((status, headers.get("Cache-Control"), headers.get("Access-Control-Allow-Origin")), (200, "no-store", None))
 
     def test_a_relay_keeps_its_login(self) -> None:
         users = "accounts { A { users: [{user: a, password: p}] }, SYS { users: [{user: s, password: p}] } }\nsystem_account: SYS\n"
