@@ -10,6 +10,7 @@ import unittest
 import test_reload_accounts
 import test_reload_blocks
 import test_reload_cluster
+import test_reload_identity
 import test_reload_jetstream
 import test_reload_links
 import test_reload_logging
@@ -28,12 +29,9 @@ from harness.tls_case import CA, CLIENT, SERVER, STRANGER, tls
 PLAIN_TOO = "allow_non_tls: true\n"
 WITH_CA = f'ca_file: "{CA.file}"'
 LIKE_ABOVE = {"route_auth"}  # of blocks that are not built
-# A reload replaces the identity block as a whole: see test_role_logins.py, and the tests of tokens and monitoring.
-LIKE_ABOVE |= {"identity", "role", "stream_grant", "bucket_grant", "object_grant", "issuer", "issuer_rule", "monitoring", "audit"}
 # Not options of a running node: what they do is over once it has started, or they are refused where they stand.
 ELSEWHERE = {("tls", "verify_cert_and_check_known_urls"): "refused for clients: test_tls_config.py",
              ("account_limits", "max_leafnodes"): "test_max_leafnodes_and_a_lower_one",
-             ("", "identity"): "test_role_logins.py", ("user", "roles"): "test_role_logins.py",
              ("jetstream", "unique_tag"): "needs a cluster: test_replicas.py",
              ("jetstream_limits", "max_ha_assets"): "test_replicas_scaling.py",
              ("ocsp_cache", "preserve_revoked"): "test_ocsp_peer.py: test_a_revocation_outlives_its_answer"}
@@ -47,7 +45,7 @@ class Complete(unittest.TestCase):
         built = {key for key, (_, state) in rows.items() if state == "works" and key[0] not in LIKE_ABOVE} - set(ELSEWHERE)
         cases = cases_of(sys.modules[__name__], test_reload_options, test_reload_logging, test_reload_blocks, test_reload_cluster,
                          test_reload_accounts, test_reload_websocket, test_reload_ocsp, test_reload_jetstream, test_reload_links,
-                         test_reload_mqtt)
+                         test_reload_mqtt, test_reload_identity)
         cases -= {("websocket", "port_in_use")}
         self.assertEqual(sorted(built - cases), [], "options without a case in a test_reload_*.py")
         self.assertEqual(sorted(cases - built), [], "cases of options that are not built")

@@ -13,7 +13,6 @@ from harness.leaf_case import LeafCase
 from harness.nkeys import ACCOUNT, USER, Key, creds, user_jwt
 from harness.operator_case import FULL, OperatorCase
 from harness.reload_case import troupe_only
-from harness.token_case import ACCEPTED, TokenCase, token_config
 
 PW = {"pass": "pw"}
 TAGS = ["team:a", "troupe.role:r"]
@@ -116,38 +115,6 @@ class OperatorCalloutTags(OperatorCalloutCase):
         asked = Request(service.read_op())
         self.answer(service, asked, response(self.auth, asked, user_of(self.app, asked, None, tags=TAGS)))
         check_reloads(self.server, c.expect("PONG\r\n"), self.config)
-
-
-@troupe_only
-class IssuerOptions(TokenCase):
-    def test_a_reload_changes_which_tokens_log_in(self):
-        issuer = self.enterContext(Issuer())
-        server = self.serving(issuer.config)
-        for more, claims in (("audience: other", {"aud": "other"}), ('max_lifetime: "48h"', {"lifetime": 30 * 3600})):
-            token = issuer.token(**claims)
-            self.assertNotEqual(self.answer(server, token), ACCEPTED)
-            server.reload(token_config(f"{issuer.config}, {more}"))
-            self.assertEqual(self.answer(server, token), ACCEPTED)
-            server.reload(token_config(issuer.config))
-
-    def test_a_reload_changes_urls_names_and_rules(self):
-        old, new = self.enterContext(Issuer()), self.enterContext(Issuer())
-        server = self.serving(old.config)
-        token = new.token("system:serviceaccount:shop:a", team="red", nick="al")
-        for more, rule, expected in ((', name_claim: "/nick"', 'service_account: "shop/a", account: LAB', ("al", "LAB")),
-                                     (', name_claim: "/team"', 'claims {"/team": red}, account: SHOP', ("red", "SHOP"))):
-            server.reload(token_config(new.config + more, "{%s, roles: team}" % rule))
-            self.client(server, auth_token=token)
-            shown = server.json("/connz?auth=1")["connections"][-1]
-            self.assertEqual((shown["authorized_user"], shown["account"], shown["roles"]), (*expected, ["team"]))
-        self.assertNotEqual(self.answer(server, old.token(team="red")), ACCEPTED)
-
-    def test_a_reload_changes_the_login_of_monitoring(self):
-        issuer = self.enterContext(Issuer())
-        server = self.serving(issuer.config)
-        for name in ("one", "two"):
-            server.reload(token_config(issuer.config, identity=f"monitoring {{ login: true, issuer: corp, client_id: {name} }}"))
-            self.assertEqual(server.json("/ui/login")["oidc"]["client_id"], name)
 
 
 @troupe_only
