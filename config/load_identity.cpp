@@ -1,5 +1,6 @@
 // The identity block but for its roles: issuers, the login for monitoring, and the audit log.
 #include "config/block_view.hpp"
+#include "protocol/auth/loopback.hpp"
 #include "protocol/auth/user_limits.hpp"
 #include "protocol/auth/user_template.hpp"
 #include "protocol/service_url.hpp"
@@ -16,8 +17,7 @@ std::string_view issuer_url_fault(std::string_view url) {
   if (url.find_first_of("@?#") != url.npos) return "url cannot have a user, a query or a fragment";
   std::string_view host = url.substr(url.find("//") + 2);
   host = trim(host.substr(0, host.find_first_of(host.starts_with('[') ? "]" : ":/")), "[");
-  const claim_strings loopback{"127.0.0.0/8", "::1/128"};
-  if (!is_plain || host == "localhost" || source_allowed(loopback, host)) return {};
+  if (!is_plain || is_loopback_host(host)) return {};
   return "url needs https: keys are fetched by http only on loopback";
 }
 

@@ -5,10 +5,11 @@
 
 #include "actors/fetch/fetch_tls.hpp"
 #include "actors/fetch/http_fetch.hpp"
-#include "actors/fetch/proxy_core.hpp"
+#include "actors/fetch/http_url.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "config/parser.hpp"
 #include "protocol/auth/key_set.hpp"
+#include "protocol/auth/loopback.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/text.hpp"
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <string_view>
 
+#include "protocol/auth/loopback.hpp"
 #include "protocol/auth/user_limits.hpp"
 #include "protocol/text.hpp"
 
@@ -12,12 +13,6 @@ namespace troupe {
 namespace {
 
 using ip_bytes = std::array<uint8_t, 16>;
-
-bool is_loopback(const ip_bytes& ip) {
-  constexpr ip_bytes six{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1};
-  constexpr std::array<uint8_t, 13> four{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127};
-  return ip == six || std::equal(four.begin(), four.end(), ip.begin());
-}
 
 /// What an entry of NO_PROXY names, its port cut off: "host", "host:port", "[address]:port" or
 /// "address".
@@ -62,11 +57,6 @@ bool goes_directly(const http_url& to, std::string_view no_proxy) {
 }
 
 } // namespace
-
-bool is_loopback_host(const std::string& host) {
-  const auto ip = parse_ip(host);
-  return host == "localhost" || (ip && is_loopback(*ip));
-}
 
 result<std::optional<http_proxy>> choose_proxy(const http_url& to,
                                                const proxy_variables& variables) {

@@ -22,9 +22,6 @@ struct http_proxy {
   http_url at;
 };
 
-/// "localhost", or a loopback address without brackets.
-bool is_loopback_host(const std::string& host);
-
 /// Nothing: directly. Loopback addresses always are, and a variable that is no URL does not count.
 /// `malformed`: a proxy of an unknown kind, or one that must not be used.
 result<std::optional<http_proxy>> choose_proxy(const http_url& to,

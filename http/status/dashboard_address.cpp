@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "http/router.hpp"
+#include "protocol/auth/loopback.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/json/value.hpp"
 #include "protocol/text.hpp"
@@ -15,10 +16,6 @@ bool is_plain_url_part(std::string_view part, std::string_view marks) {
   return !part.empty() && part.size() < 256 && std::ranges::all_of(part, [&](char c) {
     return is_letter(c) || is_digit(c) || marks.find(c) != std::string_view::npos;
   });
-}
-
-bool names_own_machine(std::string_view host) {
-  return host.starts_with("127.") || host == "::1" || host == "localhost";
 }
 
 } // namespace
@@ -45,7 +42,7 @@ std::string dashboard_address(std::string_view statusz_answer, const link_state&
   std::string host(monitor["host"].text());
   // A certificate is for a name. Otherwise the IP is better: a name may stand for all servers.
   if (is_every_address(host)) host = is_tls ? host_of(route.address) : route.ip;
-  if (port == 0 || port > 65535 || (names_own_machine(host) && !names_own_machine(route.ip))
+  if (port == 0 || port > 65535 || (is_loopback_host(host) && !is_loopback_host(route.ip))
       || !is_plain_url_part(host, "-_.:") || !is_plain_url_part(path, "-_.~/"))
     return {};
   return (is_tls ? "https://" : "http://") + join_host_port(host, static_cast<int>(port)) + path

@@ -207,6 +207,8 @@ TEST_CASE("leaders: the link to a peer's dashboard", "[http]") {
   CHECK(url(R"("tls":true,"base_path":"/x")") == "https://n2.example:8222/x/ui");
   for (const char* bad : {R"("host":"127.0.0.1")", R"("host":"a@b")", R"("base_path":"/?<")"})
     CHECK(url(bad).empty());
+  CHECK(url(R"("host":"::ffff:127.0.0.1")").empty());
+  CHECK(url(R"("host":"127.example")") == "http://127.example:8222/ui");
   CHECK(dashboard_address(R"({"data":{"status":"ok"}})", route).empty());
 }
 
