@@ -14,12 +14,13 @@ class Requests(StoreCase):
     jetstream = None
     more = f"""no_auth_user: all
       accounts {{
-        A {{ jetstream: STREAMS, exports [{{service: help}}]
+        A {{ jetstream: STREAMS, exports [{{service: help}}, {{stream: back.exported}}]
              users: [{user("all")}
                      {user("api", 'permissions { publish: "$JS.API.>" }')}
                      {user("asks", 'permissions { publish: "ask.>", subscribe: "back.>" }')}
                      {user("answers", 'permissions { subscribe: "ask.>", allow_responses: true }')}] }}
-        B {{ users: [{user("b")}], imports [{{service: {{account: A, subject: help}}}}] }} }}"""
+        B {{ users: [{user("b")}], imports [{{service: {{account: A, subject: help}}}}
+                                             {{stream: {{account: A, subject: back.exported}}}}] }} }}"""
 
     @classmethod
     def store_config(cls, folder):
@@ -90,6 +91,14 @@ class Requests(StoreCase):
         self.ask(device, "help", "back/import")
         service.send(pub(self.inbox(service), "!"))
         self.assertEqual(device.receive(), Message("back/import", b"!", props=[("correlation", b"1")]))
+
+    def test_a_device_answers_an_importer_through_a_stream_export(self):
+        responder, device = self.asking("help"), self.asking("back/exported", **login("b"))
+        self.ask(device, "help", "back/exported")
+        topic = dict(responder.receive().props)["response"]
+        for part in b"first", b"second":
+            responder.publish(topic, part, 1, props=[("correlation", b"1")])
+            self.assertEqual(device.receive(), Message("back/exported", part, 1, props=[("correlation", b"1")]))
 
     def test_a_device_answers_nats_under_allow_responses(self):
         device = self.asking("ask/device", **login("answers"))
