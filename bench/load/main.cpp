@@ -39,6 +39,7 @@ scenarios:  pub 1to1 4to4 fan16 fan1000 wild queue8 reqrep idle subs churn
   --threads N        threads per side (half of the cores)
   --far-port P       subscribers and responders connect there: another server of the cluster
   --subject TEXT     JetStream: @ stands for the connection's number, # for a key
+  --header LINE      store: a header of each message, as "Key: value"; may be repeated
   --keys N           JetStream: keys are drawn below N (0: they count up)
   --rate N           paced: publishes a second (1000)
   --pull SUBJECT     paced: where to pull them, from a consumer without a backlog
@@ -69,6 +70,7 @@ options parse_arguments(int argc, char** argv) {
       {"--password", [&](const std::string& v) { opt.server.password = v; }},
       {"--storm", [&](const std::string& v) { opt.storm = unsigned(std::stoul(v)); }},
       {"--subject", [&](const std::string& v) { opt.subject = v; }},
+      {"--header", [&](const std::string& v) { opt.header_lines += v + "\r\n"; }},
       {"--keys", [&](const std::string& v) { opt.keys = std::stoull(v); }},
       {"--rate", [&](const std::string& v) { opt.rate = std::stod(v); }},
       {"--pull", [&](const std::string& v) { opt.pull = v; }},
@@ -98,6 +100,7 @@ options parse_arguments(int argc, char** argv) {
   if (opt.size < min_payload_bytes) fail_usage("--size must be 16 or more");
   if (opt.in_flight == 0 || opt.in_flight > 9999) fail_usage("--in-flight must be 1 to 9999");
   if (!(opt.rate >= 1 && opt.rate <= 1e7)) fail_usage("--rate must be 1 to 10000000");
+  if (!opt.header_lines.empty() && opt.scenario != "store") fail_usage("--header is for store");
   if (opt.scenario == "paced" && (opt.subject.empty() || opt.pull.empty()))
     fail_usage("paced needs --subject and --pull");
   return opt;

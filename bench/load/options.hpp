@@ -41,6 +41,8 @@ struct options {
   unsigned storm = 0;
   /// Of JetStream's scenarios: `@` stands for the connection's number, `#` for a key.
   std::string subject;
+  /// store: header lines of each message, with their CRLFs.
+  std::string header_lines;
   /// Keys are drawn below this number; 0: they count up.
   uint64_t keys = 0;
   /// paced: publishes a second, and the subject for pull requests to a consumer without a backlog.

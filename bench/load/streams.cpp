@@ -41,15 +41,16 @@ std::string with_number(std::string text, char place, uint64_t number) {
 struct stream_client {
   stream_client(const endpoint& server, const options& opt, unsigned number)
       : link(server), subject(with_number(opt.subject, '@', number)),
-        inbox("_INBOX." + std::to_string(now_ns()) + ".") {
+        inbox("_INBOX." + std::to_string(now_ns()) + "."),
+        verb(opt.header_lines.empty() ? "PUB " : "HPUB ") {
     link.send_all("SUB " + inbox + "* 1\r\n");
     link.ping_pong();
     link.set_nonblocking();
   }
 
-  /// `rest`: the size, and the payload between two CRLFs.
+  /// `rest`: the sizes, and the payload between two CRLFs.
   void request(std::string_view to, std::string_view rest) {
-    out.append("PUB ").append(to).append(" ").append(inbox).append(std::to_string(++requests));
+    out.append(verb).append(to).append(" ").append(inbox).append(std::to_string(++requests));
     out.append(" ").append(rest);
   }
 
@@ -89,13 +90,19 @@ struct stream_client {
   }
 
   channel link;
-  std::string subject, inbox, in, out;
+  std::string subject, inbox, verb, in, out;
   uint64_t requests = 0, arrivals = 0;
   std::deque<uint64_t> sent_at;
 };
 
 std::string sized(const std::string& payload) {
   return std::to_string(payload.size()) + "\r\n" + payload + "\r\n";
+}
+
+std::string sized_with_headers(const std::string& lines, const std::string& body) {
+  if (lines.empty()) return sized(body);
+  const std::string block = "NATS/1.0\r\n" + lines + "\r\n";
+  return std::to_string(block.size()) + " " + sized(block + body);
 }
 
 /// `refill(client)` adds to its output, and is false when the client expects nothing more.
@@ -139,7 +146,8 @@ bool goes_on(const options& opt, uint64_t count, uint64_t now) {
 
 std::string run_stream_requests(const options& opt) {
   const bool stores = opt.scenario == "store";
-  const std::string rest = sized(std::string(stores ? opt.size : 0, 'x'));
+  const std::string rest =
+      sized_with_headers(opt.header_lines, std::string(stores ? opt.size : 0, 'x'));
   std::mt19937_64 random(opt.seed);
   std::vector<uint32_t> microseconds;
   uint64_t now = 0;
