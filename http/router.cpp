@@ -178,8 +178,13 @@ struct route {
   std::string_view path;
   const char* counter; // in varz' http_req_stats; null: not counted, as upstream
   response (*serve)(pages&, const query&);
-  bool waits_for_leaders = false;
 };
+
+bool waits_for_other_servers(const route& page, const query& params) {
+  if (page.serve != statusz) return page.serve == backlogz || page.serve == leaderz;
+  const auto options = parse_statusz(params);
+  return options && options->peers;
+}
 
 constexpr route routes[] = {
     {"/varz", "/varz", varz},
@@ -203,8 +208,8 @@ constexpr route routes[] = {
     {"/streamz", "/streamz", streamz},
     {"/mqttz", "/mqttz", mqttz},
     {"/historyz", "/historyz", historyz},
-    {"/backlogz", "/backlogz", backlogz, true},
-    {"/leaderz", "/leaderz", leaderz, true},
+    {"/backlogz", "/backlogz", backlogz},
+    {"/leaderz", "/leaderz", leaderz},
     {"/consumerz", "/consumerz", consumerz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };
@@ -250,7 +255,7 @@ response router::handle(std::string_view target, std::string_view accept) {
                             [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
-  if (found->waits_for_leaders && runner_)
+  if (runner_ && waits_for_other_servers(*found, parsed->params))
     return render_later(runner_, [found, from = &pages_, params = parsed->params] {
       return found->serve(*from, params);
     });

@@ -46,7 +46,7 @@ using page_runner = std::function<bool(std::function<void()> job)>;
 class router {
 public:
   /// `base_path` as configured: empty, "/x" or "x/". The pages must outlive the router.
-  /// With a runner, the pages that wait for stream leaders are `response::later`.
+  /// With a runner, the pages that wait for other servers are `response::later`.
   router(pages& from, std::string_view base_path, page_runner runner = {});
 
   response handle(std::string_view target, std::string_view accept = {});

@@ -258,6 +258,17 @@ TEST_CASE("router: unknown paths are 404 as Go answers them", "[http]") {
   CHECK(get(source, "/raftz").body == "No Raft nodes registered");
 }
 
+TEST_CASE("router: only pages that ask other servers leave the monitor's thread", "[http]") {
+  fake_source source;
+  pages from(source, fixed_now);
+  router routes(from, "", [](const std::function<void()>&) { return false; });
+  const auto is_deferred = [&](const char* target) { return bool(routes.handle(target).later); };
+  for (const char* target : {"/backlogz", "/leaderz?stream=S", "/statusz?peers=1"})
+    CHECK(is_deferred(target));
+  for (const char* target : {"/healthz?peers=1", "/statusz", "/statusz?peers=x"})
+    CHECK_FALSE(is_deferred(target));
+}
+
 TEST_CASE("router: a path that is not clean leads to the one that is", "[http]") {
   fake_source source;
   pages from(source, fixed_now);
