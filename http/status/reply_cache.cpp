@@ -27,6 +27,11 @@ bool reply_cache::begin(const std::string& server, const std::string& question, 
   const entry* const known = find(server, question);
   if (known != nullptr && (known->is_pending || now - known->asked < reused_for)) return false;
   if (pending >= most_pending) return false;
+  // Otherwise one late answer would be shown to the next viewer, however old it is by then.
+  constexpr std::chrono::seconds slow_for{5};
+  if (pending == 0 && known != nullptr && known->outcome == request_outcome::answered
+      && now - known->received >= slow_for)
+    to.is_slow = false;
   if (known == nullptr && to.questions.size() >= most_questions)
     to.questions.erase(std::ranges::min_element(to.questions, {}, [](const auto& one) {
       return one.second.is_pending ? time_point::max() : one.second.asked;

@@ -34,7 +34,8 @@ public:
   bool begin(const std::string& server, const std::string& question, time_point now,
              std::chrono::milliseconds wait = longest_wait);
   void on_ended(const std::string& question, server_answer answer, time_point now);
-  /// A server that has once taken its `wait` is not awaited until it has been faster.
+  /// A server that has once taken its `wait` is not awaited until it has been faster, or its late
+  /// answer is some seconds old.
   bool is_awaited(const std::string& server, const std::string& question, time_point now) const;
   server_answer latest(const std::string& server, const std::string& question,
                        time_point now) const;

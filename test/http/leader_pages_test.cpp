@@ -84,6 +84,17 @@ TEST_CASE("leaders: a silent server delays one page, and its figures expire", "[
   CHECK_FALSE(leader_answer(cache.latest("n", "q", start + 125s)).figures().exists());
 }
 
+TEST_CASE("leaders: a server is awaited again once its late answer is old", "[http]") {
+  reply_cache cache;
+  REQUIRE(cache.begin("n", "q", start));
+  cache.on_ended("q", listing("n", "S", {1}, 0s), start + 1s);
+  REQUIRE(cache.begin("n", "q", start + 2s));
+  CHECK_FALSE(cache.is_awaited("n", "q", start + 2s));
+  cache.on_ended("q", listing("n", "S", {1}, 0s), start + 3s);
+  REQUIRE(cache.begin("n", "q", start + 1h));
+  CHECK(cache.is_awaited("n", "q", start + 1h));
+}
+
 TEST_CASE("leaders: few answers are kept, and none once nobody looks", "[http]") {
   reply_cache cache;
   const auto kept = [&] {
