@@ -107,6 +107,7 @@ void group_member::advance() {
 }
 
 bool group_member::send(const addressed_message& what) {
+  if (is_disbanded_) return true;
   std::string head;
   return port_.send(what.to, lane_, group_, encode_message(what.message, head));
 }

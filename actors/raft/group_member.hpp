@@ -182,6 +182,9 @@ public:
   }
   /// Before `advance`: resigns, and does not campaign for so long.
   void abstain(core_time span) { core_.abstain(now() + span); }
+  /// The whole group is deleted. Sends no resignation and no vote any more, or members that have
+  /// not heard of the deletion yet would elect a leader.
+  void disband() { is_disbanded_ = true; }
 
   // Transfers: the owners of leader and follower exchange the state by notes.
 
@@ -252,6 +255,7 @@ private:
   dispute_core disputes_;
   bool is_settled_ = false;        // see `lineage_core::settle`
   bool has_reported_note_ = false; // that was too large
+  bool is_disbanded_ = false;
 };
 
 } // namespace troupe::raft

@@ -154,6 +154,16 @@ TEST_CASE("group_member: entries outlive the leader and the restart of all", "[r
   CHECK(bench.all_apply("abc"));
 }
 
+TEST_CASE("group_member: the leader of a deleted group starts no election", "[raft]") {
+  const bool is_deleted = GENERATE(false, true);
+  member_bench bench{false};
+  bench_node& leader = bench.nodes[0];
+  REQUIRE(leader.sent.empty());
+  if (is_deleted) leader.member->disband();
+  leader.member = nullptr;
+  CHECK(leader.sent.size() == (is_deleted ? 0 : 2));
+}
+
 TEST_CASE("group_member: without a log it restarts in doubt and asks for a transfer", "[raft]") {
   member_bench bench{false};
   group_member& leader = *bench.nodes[0].member;

@@ -183,6 +183,8 @@ void slot_core::plan(const slot_orders::quarantine& order) {
 void slot_core::plan_quarantine(const std::string& reason) {
   if (stream_.meta.id == 0 || is(slot_state::restoring)) {
     note("is dropped here: " + reason);
+    // Its group may go on without it.
+    if (stream_.meta.group != 0 && is(slot_state::running)) add(step_kind::finish);
     return plan(slot_orders::remove{});
   }
   add(step_kind::finish);

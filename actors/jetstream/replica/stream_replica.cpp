@@ -536,6 +536,7 @@ void stream_replica::hand_over(raft::node_id to) {
 
 void stream_replica::finish(bool is_deleted) {
   is_finishing_ = true;
+  if (is_deleted) member_.disband();
   check_leader();
   if (is_deleted) {
     if (leader_) leader_->end_requests();
