@@ -107,6 +107,7 @@ struct auth_decision {
   std::string known;
   /// deferred: the rest of the check, to be run on a thread that may take its time.
   std::function<auth_decision()> work;
+  bool is_brief = false; // `work` usually takes well below a millisecond
   /// deferred, instead of `work`, where it waits for others: begins the rest of the check and does not
   /// wait. `done` hears the decision once, from any thread, or never when the node stops.
   std::function<void(std::function<void(auth_decision)> done)> begin;

@@ -195,6 +195,7 @@ private:
     auth_decision d;
     d.what = auth_decision::outcome::deferred;
     d.work = [self = shared_from_this(), login, fetch] { return self->decide(login, fetch); };
+    d.is_brief = true;
     return d;
   }
 

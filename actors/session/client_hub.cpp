@@ -170,7 +170,8 @@ void client_hub::check_elsewhere(const auth_decision& deferred, client_handle cl
   };
   if (deferred.begin) return deferred.begin(tell);
   const auto* who = client ? caf::actor_cast<caf::abstract_actor*>(client) : nullptr;
-  logins_.admit(who, [this, client, tell, work = deferred.work](bool in_time) {
+  const bool is_brief = deferred.is_brief;
+  logins_.admit(who, [this, client, tell, is_brief, work = deferred.work](bool in_time) {
     if (!in_time) return caf::anon_send(client, close_one{{}, closed_reason::client_closed});
     const auto decision = std::make_shared<auth_decision>();
     const auto check = [work, decision] {
@@ -181,7 +182,7 @@ void client_hub::check_elsewhere(const auth_decision& deferred, client_handle cl
       }
     };
     try {
-      logins_.run(check, [tell, decision] { tell(std::move(*decision)); });
+      logins_.run(check, [tell, decision] { tell(std::move(*decision)); }, is_brief);
     } catch (const std::system_error& e) {
       no_thread_for(logins_.helper, e);
       tell(auth_decision::refuse(std::string("no thread to check it on: ") + e.what()));

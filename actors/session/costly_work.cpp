@@ -35,16 +35,17 @@ void costly_work::admit(client who, begin job) {
 
 void costly_work::half_closed(client who) { waiting_.half_closed(who, hub_.home().now()); }
 
-void costly_work::run(std::function<void()> work, std::function<void()> done) {
+void costly_work::run(std::function<void()> work, std::function<void()> done, bool is_brief) {
   if (!worker_) {
     worker_ = spawn_on_thread<caf::monitored>(hub_.system(), hub_, client_worker, caf::unit);
     add_fault_target({worker_.address(), std::string(helper.what)});
     helper.since = steady_now();
     ++generation_;
   }
-  ++under_way_;
-  const auto told = [this, done = std::move(done), generation = generation_] {
-    if (generation == generation_ && under_way_ > 0) --under_way_;
+  const size_t weight = is_brief ? 1 : usual_weight;
+  under_way_ += weight;
+  const auto told = [this, done = std::move(done), generation = generation_, weight] {
+    if (generation == generation_ && under_way_ > 0) under_way_ -= weight;
     done();
     go_on_later();
   };

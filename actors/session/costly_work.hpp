@@ -39,7 +39,7 @@ public:
   using begin = std::function<void(bool in_time)>;
 
   costly_work(client_hub& hub, const char* what, size_t at_once)
-      : helper{what}, hub_(hub), at_once_(at_once) {}
+      : helper{what}, hub_(hub), at_once_(at_once * usual_weight) {}
 
   /// Calls `job`, which has work to `run`, when it is the client's turn: now, or at the end of a
   /// later turn.
@@ -51,8 +51,9 @@ public:
   void half_closed(client who);
 
   /// Does `work` on the thread, then calls `done` here, unless the hub has ended. Throws
-  /// std::system_error when there is no thread.
-  void run(std::function<void()> work, std::function<void()> done);
+  /// std::system_error when there is no thread. It gets more brief jobs at a time, and so is woken
+  /// less often.
+  void run(std::function<void()> work, std::function<void()> done, bool is_brief = false);
   bool runs() const { return static_cast<bool>(worker_); }
   /// The hub heard that an actor has ended; whether it was the worker.
   bool on_down(const caf::actor_addr& who);
@@ -64,11 +65,13 @@ private:
   void at_turn_end() override;
   void go_on_later();
 
+  static constexpr size_t usual_weight = 8; // a brief job has 1
+
   client_hub& hub_;
   const size_t at_once_;
   worker_handle worker_;
   unsigned generation_ = 0; // of worker_
-  size_t under_way_ = 0;    // given to the worker and not done
+  size_t under_way_ = 0;    // the weight of the jobs that the worker has
   admission_queue<client, begin> waiting_;
   caf::strong_actor_ptr until_called_; // the reactor knows hooks by their address
 };
