@@ -1,5 +1,7 @@
 #include "actors/auth/request_guard.hpp"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "actors/auth/call_guard.hpp"
@@ -158,6 +160,23 @@ guard_verdict guard_message(const user_rules& user, const guard_port& port,
   if (verdict.is_allowed() && !message.headers.empty())
     verdict.refusal = guard_headers(checks, message);
   return verdict;
+}
+
+bool are_plain_headers(std::string_view block) {
+  static constexpr auto free_keys = std::to_array<std::string_view>(
+      {"Nats-Msg-Id:", "Nats-Expected-Stream:", "Nats-Expected-Last-Subject-Sequence:",
+       "Nats-Expected-Last-Sequence:", "Nats-Expected-Last-Msg-Id:", "Nats-TTL:", "Nats-Batch-Id:",
+       "Nats-Batch-Sequence:", "Nmqtt-Pub:"});
+  if (block.empty()) return true;
+  if (!is_header_block(block)) return false;
+  // The block ends with a line end, and its empty line needs no look.
+  while (block.size() > 2) {
+    block.remove_prefix(block.find('\n') + 1);
+    const auto is_its = [block](std::string_view key) { return block.starts_with(key); };
+    if ((is_its("Nats-") || is_its("Nmqtt-")) && std::ranges::none_of(free_keys, is_its))
+      return false;
+  }
+  return true;
 }
 
 std::string guard_destination(const user_rules& user, const guard_port& port,

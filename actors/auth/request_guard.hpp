@@ -32,7 +32,7 @@ public:
   virtual std::vector<std::string> destinations_of(std::string_view subject) const = 0;
   /// Whether a service import takes the subject, or a part of the filter, to a JetStream API.
   virtual bool is_imported_api(std::string_view subject) const = 0;
-  /// Whether a service import takes this literal subject to another account.
+  /// Whether a service import or stream export takes this literal subject to another account.
   virtual bool is_imported(std::string_view subject) const = 0;
 
 protected:
@@ -57,6 +57,9 @@ struct scoped_ack {
 /// as its reply.
 guard_verdict guard_message(const user_rules& user, const guard_port& port,
                             const guarded_message& message, bool is_answer = false);
+
+/// True: these headers, or none, change no verdict on a plain subject. False: they may.
+bool are_plain_headers(std::string_view block);
 
 /// The missing right to have the server or another client publish there; empty: none is missing.
 std::string guard_destination(const user_rules& user, const guard_port& port,

@@ -31,12 +31,11 @@ guard_verdict session_guard::check(const user_rules& user, const guard_port& por
                                    const guarded_message& message, std::chrono::nanoseconds now) {
   const std::string_view subject = message.subject;
   const bool is_call = is_below_jetstream(subject);
-  const bool is_bare =
-      message.headers.empty() && (message.reply.empty() || is_inbox_subject(message.reply));
-  if (is_call && is_bare)
+  const bool has_plain_reply = message.reply.empty() || is_inbox_subject(message.reply);
+  if (is_call && has_plain_reply && message.headers.empty())
     if (const std::string_view named = consumer_part_of(subject); !named.empty())
       return check_consumer(user, port, message, named);
-  const bool subject_decides = is_bare && !is_call;
+  const bool subject_decides = !is_call && has_plain_reply && are_plain_headers(message.headers);
   if (subject_decides && allowed_.find(subject).has_value()) return {};
   const bool is_answer =
       !is_call && answers_.tracked_replies() > 0 && answers_.may_publish(subject, now);

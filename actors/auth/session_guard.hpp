@@ -21,7 +21,7 @@ public:
 
   guard_verdict check(const user_rules& user, const guard_port& port,
                       const guarded_message& message, std::chrono::nanoseconds now);
-  /// Whether `check` has lately allowed such a message without headers.
+  /// Whether `check` has lately allowed such a message, if its headers are plain.
   bool knows(std::string_view subject, std::string_view reply) {
     return (reply.empty() || is_inbox_subject(reply)) && allowed_.find(subject).has_value();
   }

@@ -1,5 +1,6 @@
 #include "actors/session/client_connection.hpp"
 
+#include "actors/session/api_access.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/protocol_trace.hpp"
 #include "actors/session/websocket_stage.hpp"
@@ -136,7 +137,10 @@ bool client_connection::publish(const op& o) { return publish_from(client_.io.re
 bool client_connection::publish_copy(const op& o) { return publish_from(nullptr, o); }
 
 bool client_connection::is_cleared(const op& o) {
-  return o.header_bytes <= 0 && client_.access.is_cleared(o.subject, o.reply);
+  if (!client_.access.has_roles()) return audited_action(client_.access.shard(), o.subject).empty();
+  return client_.access.is_cleared(o.subject, o.reply)
+         && (o.header_bytes <= 0
+             || are_plain_headers(o.payload.substr(0, static_cast<size_t>(o.header_bytes))));
 }
 
 guard_verdict client_connection::guard(const op& o) {

@@ -336,6 +336,20 @@ TEST_CASE("guard: no cached verdict outlives forget_verdicts", "[guard]") {
   }
 }
 
+TEST_CASE("guard: only headers that need no right are plain", "[guard]") {
+  const std::string front = "NATS/1.0\r\nContent-Type: a\r\nNats-Msg-Id: Nats-Rollup: all\r\n";
+  CHECK(are_plain_headers(""));
+  CHECK(are_plain_headers(front + "Nats-Expected-Last-Subject-Sequence: 1\r\n\r\n"));
+  CHECK_FALSE(are_plain_headers(front));
+  for (const char* key : {"Nats-Rollup", "Nats-Schedule-Target", "Nats-Schedule-Source",
+                          "Nats-Scheduler", "Nats-Expected-Last-Subject-Sequence-Subject",
+                          "Nats-Consumer-Stalled", "Nmqtt-Response", "Nats-Of-A-Later-Release"})
+    for (const char* gap : {"", "\r\n"}) {
+      INFO(key);
+      CHECK_FALSE(are_plain_headers(front + gap + key + ": all\r\n\r\n"));
+    }
+}
+
 TEST_CASE("guard: a prepared ack serves only its own consumer", "[guard]") {
   session_guard session;
   CHECK(session.known_ack("$JS.ACK.S.X.1.1.1.1.0") == nullptr);
