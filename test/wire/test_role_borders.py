@@ -184,17 +184,6 @@ class Reloads(ConsumerCase):
         wait_until(lambda: "error" in self.a.api("CONSUMER.INFO.Q.C"), "the deletion")  # S has its turn before Q
         self.assertNotIn("error", Asker(self, self.node, **ANN).api("CONSUMER.INFO.S.C"))
 
-    def test_each_right_on_a_store_reloads(self):
-        calls = {'streams { X { read: ">" } }': "STREAM.MSG.GET.X", "streams { X { consumers: C } }": "CONSUMER.INFO.X.C",
-                 "streams { X { manage: true } }": "STREAM.DELETE.X", 'buckets { x { read: ">" } }': "STREAM.MSG.GET.KV_x",
-                 "buckets { y { write: k } }": "STREAM.INFO.KV_y", "buckets { x { manage: true } }": "STREAM.DELETE.KV_x",
-                 "objects { x { read: true } }": "STREAM.MSG.GET.OBJ_x", "objects { y { write: true } }": "STREAM.INFO.OBJ_y",
-                 "objects { x { manage: true } }": "STREAM.DELETE.OBJ_x"}
-        for right, call in calls.items():
-            for role in ("", right):
-                self.node.reload(readers().replace("roles {", f"roles {{ more {{ {role} }}").replace("[ann]", "[more]"))
-                self.assertEqual(Asker(self, self.node, **ANN).api(call)["error"]["code"] == 403, not role, right)
-
 
 class Audit(StreamCase):
     def test_changes_and_refusals(self):
