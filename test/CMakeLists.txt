@@ -70,9 +70,9 @@ function(troupe_unit_tests folder)
     list(APPEND discovery COST ${TROUPE_WAITING_TEST})
   endif()
   set(usual "~[live],~[drivers]")
-  if(folder STREQUAL sim)
-    # Tests of the simulation itself: in CI the release build runs them.
-    set(usual "~[thorough]")
+  if(folder MATCHES "sim|actors")
+    set(usual "~[live]~[thorough],~[drivers]~[thorough]")
+    # Long searches and counts of steps: in CI the release build runs them.
     set(label broad)
     if(TROUPE_SANITIZE)
       set(label thorough)

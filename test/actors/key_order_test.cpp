@@ -120,7 +120,8 @@ double steps_per_job(backlog&& run, const spread& key_at, unsigned all, bool res
 
 } // namespace
 
-TEST_CASE("order by key: a job costs the same at ten times the backlog, however keys are spread") {
+TEST_CASE("order by key: a job costs the same at ten times the backlog, however keys are spread",
+          "[thorough]") {
   std::mt19937 random(1);
   for (const auto& [name, key_at] : spreads(random))
     for (const bool by_token : {true, false})
@@ -133,7 +134,8 @@ TEST_CASE("order by key: a job costs the same at ten times the backlog, however 
       }
 }
 
-TEST_CASE("order by key: beyond the bound of its lists a job costs a few reads more") {
+TEST_CASE("order by key: beyond the bound of its lists a job costs a few reads more",
+          "[thorough]") {
   std::mt19937 random(1);
   for (const auto& [name, key_at] : spreads(random)) {
     INFO(name);

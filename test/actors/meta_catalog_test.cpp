@@ -126,7 +126,7 @@ TEST_CASE("meta catalog: the file of a large one waits until its changes outweig
   CHECK(saves.due() == seconds(8));
 }
 
-TEST_CASE("meta catalog: a list of more than 2^20 entries is read back") {
+TEST_CASE("meta catalog: a list of more than 2^20 entries is read back", "[thorough]") {
   catalog_image image;
   image.tombstones.resize(std::size_t{1} << 20);
   image.tombstones.push_back({7, "A", "S", nodes({1})});

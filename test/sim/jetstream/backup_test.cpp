@@ -132,7 +132,7 @@ TEST_CASE("simulated JetStream: backups and restores of a cluster",
 }
 
 TEST_CASE("simulated JetStream: backups and restores across regions",
-          "[jetstream][backups][search]") {
+          "[jetstream][backups][search][thorough]") {
   jetstream_shape shape{.nodes = 6, .jetstream_nodes = 6, .replicas = 3, .regions = 2};
   constexpr uint64_t seeds = 1 + TROUPE_SIM_SEEDS / 100;
   SECTION("gateways") { search_backup_seeds(shape, seeds, {}); }
