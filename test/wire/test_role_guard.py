@@ -86,6 +86,7 @@ class RoleGuard(StreamCase):
     def test_headers(self):
         self.unanswered(self.eu, "s.us.x")
         self.forbidden(self.eu.publish("$KV.b.theirs"), "write")
+        self.assertNotIn("error", self.eu.publish("$KV.b.mine", "", header(Nats_Msg_Id="the subject is known from now on")))
         self.forbidden(self.eu.publish("$KV.b.mine", "", header(Nats_Rollup="all")), "manage")
         self.assertNotIn("error", self.eu.publish("$KV.b.mine", "", header(Nats_Rollup="sub")))
         schedule = {"Nats_Schedule": "@every 1h", "Nats_Schedule_Target": "s.eu.to", "Nats_Expected_Stream": "S"}
