@@ -58,11 +58,12 @@ bool account_access::bind(routing::account_ptr account) {
 
 void account_access::follow_account() {
   shard_->use(account_->links()); // the message of the account's actor may still be on its way
+  // Verdicts depend on every account along a chain of imports.
+  if (derived_ && derived_->guard) derived_->guard->forget_verdicts();
   if (shard_->links() == links_) return;
   links_ = shard_->links();
   client_.protocol().follow_terms();
   if (derived_) derived_->shadows.clear();
-  if (derived_ && derived_->guard) derived_->guard->forget_verdicts();
   if (links_->imports.streams().empty()) return;
   std::string subject;
   client_.protocol().subscriptions().for_each([&](routing::subscription& sub) {

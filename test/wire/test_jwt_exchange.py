@@ -9,6 +9,7 @@ import time
 import unittest
 
 from harness import WireCase, connect_line, hpub, pub, wait_until
+from harness.reload_case import troupe_only
 from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
 
 UPDATE = "$SYS.REQ.CLAIMS.UPDATE"
@@ -26,7 +27,7 @@ def activation(signer, importer, kind, subject, **nats):
 class ExchangeCase(WireCase):
     serve = False
 
-    def node(self, *preload, system=None, **more):
+    def node(self, *preload, system=None, more=""):
         """With the accounts `giver` and `taker`, whose claims are pushed."""
         self.op = Operator()
         if system is not None:
@@ -36,7 +37,7 @@ class ExchangeCase(WireCase):
         self.addCleanup(folder.cleanup)
         config = self.op.config(*preload, resolver="{type: full, dir: '%s', allow_delete: true}"
                                                    % os.path.join(folder.name, "jwt"))
-        self.server = self.start(config=config + f"system_account: {self.op.system.public}\n", monitor=True)
+        self.server = self.start(config=config + f"system_account: {self.op.system.public}\n" + more, monitor=True)
         self.sys = self.login(self.op.system).expect("PONG\r\n")
         self.sys.send("SUB inbox.> 1\r\n").fence()
 
@@ -70,6 +71,21 @@ class ExchangeCase(WireCase):
     def soon(self, hears, want, subjects=(None, None)):
         for kind, subject in zip(KINDS, subjects):
             wait_until(lambda: hears(kind, subject) == want, f"{kind} to be heard {want} times")
+
+
+@troupe_only
+class Roles(ExchangeCase):
+    def test_the_far_end_of_a_chain_turns_an_allowed_subject_into_a_call(self):
+        self.node(more="identity { roles { r { publish: a } } }")
+        exports, before = [one("service", "a")], self.giver
+        self.push(self.giver, exports=exports)
+        for account in (Key(ACCOUNT), Key(ACCOUNT), self.taker):
+            self.push(account, exports=exports, imports=[one("service", "a", account=before.public)])
+            before = account
+        c = self.login(self.taker, tags=["troupe.role:r"]).expect("PONG\r\n")
+        self.assertEqual(c.send(pub("a", "x")).read_to_fence(), [])
+        self.push(self.giver, exports=exports, mappings={"a": [{"subject": "$JS.API.STREAM.DELETE.S"}]})
+        wait_until(lambda: b"Permissions Violation" in b"".join(c.send(pub("a", "x")).read_to_fence()), "the refusal")
 
 
 class Activations(ExchangeCase):
