@@ -99,6 +99,7 @@ class Backlogs(ReplicaCase):
         plain.start()
         viewer = plain.server
         wait_until(lambda: len(viewer.json("/statusz").get("jetstream_peers", [])) == 3, "three relays")
+        wait_until(lambda: sum("dashboard" in p for p in viewer.json("/statusz?peers=1")["peers"]) == 3, "their answers in the system account")
         for node in members:
             node.server.signal(signal.SIGSTOP)
             self.addCleanup(node.kill)
