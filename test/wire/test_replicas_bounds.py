@@ -13,7 +13,7 @@ from harness.client import pub
 from harness.jetstream import Asker
 from harness.jetstream_accounts import TokenAsker, accounts, code, next_json
 from harness.nkeys import ACCOUNT, Key, Operator
-from harness.replica_case import ON, ReplicaCase
+from harness.replica_case import ON, Caller, ReplicaCase
 from harness.server import wait_until
 
 
@@ -102,7 +102,7 @@ class Tenant(ReplicaCase):
     def test_a_scaling_that_waits_for_room_undoes_no_later_update(self) -> None:
         nodes = self.form(self.config)
         here = self.stream("S", 1)
-        a, b = self.at(here), self.at(here)
+        a, b = self.at(here), Caller(self, here.server, **self.login)
         a.store("s.a", "x" * 400_000)
         for node in nodes:
             wait_until(lambda n=node: [one.get("messages") for one in n.server.json("/streamz")["streams"]] == [1], "the size")
@@ -126,7 +126,8 @@ class Tenant(ReplicaCase):
         # The same totals in smaller requests: a sanitized node needs more than a request's 3 s for a large one.
         size, streams, consumers = (25_000, 27, 10) if os.environ.get("WIRE_SANITIZED") else (125_000, 5, 2)
         text = {"k": "\x01" * size}  # six bytes each in JSON
-        self.assertEqual([code(a.api(f"STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(streams + 1)],
+        ask = a.insist if os.environ.get("WIRE_SANITIZED") else a.publish  # even those may take longer on a busy machine
+        self.assertEqual([code(ask(f"$JS.API.STREAM.CREATE.L{n}", {"name": f"L{n}", "metadata": text})) for n in range(streams + 1)],
                          [None] * streams + [10002])
 
         catalog = pathlib.Path(nodes[2].store, "troupe", "catalog")
