@@ -84,6 +84,8 @@ class Backlogs(ReplicaCase):
         await_backlogs(plain, ("S", 2, owner.name))
         self.assertEqual(report(plain.server, "stream=S&consumer=C")["consumer"]["num_pending"], 2)
         wait_until(lambda: plain.server.http("/leaderz?stream=T")[0] == 404, "no such stream")
+        for node in self.others(owner, plain):  # a stream that is listed without consumers is not missed
+            wait_until(lambda n=node: [s.get("consumers") for s in n.server.json("/streamz")["streams"]] == [1], "the directory")
         owner.kill()
         wait_until(lambda: [s["stream"] for s in plain.server.json("/backlogz")["missing"]] == ["S"], "the missing stream")
         for node in members:

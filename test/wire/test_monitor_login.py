@@ -6,7 +6,6 @@ import http.client
 import json
 import os
 import pathlib
-import re
 import select
 import signal
 import subprocess
@@ -16,6 +15,7 @@ from harness.callout import CalloutCase, Request, response, user_of
 from harness.commands import command
 from harness.issuer import Issuer, signing_key
 from harness.jetstream import StreamCase, header
+from harness.leaf_case import leaf_port
 from harness.letters import kill_jobs
 from harness.nkeys import ACCOUNT, USER, Key, Operator, user_jwt
 from harness.reload_case import troupe_only
@@ -201,6 +201,7 @@ class Pages(LoginCase):
     def test_a_withdrawn_key_ends_a_kept_login(self):
         issuer = self.enterContext(Issuer())
         s = self.node(config(more='issuers { corp { %s, refresh: "1s", rules: [{account: A, roles: [ops]}] } }' % issuer.config))
+        s.wait_log("signing keys: ")
         login = "Bearer " + issuer.token()
         self.assertEqual(ask(s, "/varz", login).status, 200)
         issuer.rotate(withdraw=True)
@@ -218,6 +219,7 @@ class Pages(LoginCase):
         issuer = self.enterContext(Issuer())
         s = self.node(config("login: true, issuer: corp, client_id: ui", more=(
             'issuers { corp { %s, rules: [{claims: {"/sub": alice}, account: A, roles: [ops]}] } }' % issuer.config)))
+        s.wait_log("signing keys: ")
         for token, status in ((issuer.token(), 200), (issuer.token("bob"), 401), (issuer.token(lifetime=-100), 401)):
             self.assertEqual(ask(s, "/varz", "Bearer " + token).status, status)
         self.assertEqual(s.json("/ui/login")["oidc"], {"issuer": issuer.url, "client_id": "ui", "audience": "troupe"})
@@ -354,7 +356,7 @@ class Audit(LoginCase):
               A { jetstream: enabled, exports: [{service: "$JS.API.>"}] }
               B { users: [{user: app, password: "%s"}], imports: [{service: {account: A, subject: "$JS.API.>"}, to: "a.>"}] }
             }""" % PASSWORD)
-        port = re.search(r"leafnode connections on \S+:(\d+)", s.log())[1]
+        port = leaf_port(s)
         edge = 'server_name: edge, leafnodes { remotes: [{url: "nats://app:%s@127.0.0.1:%s"}] }'
         leaf, _ = (self.node(edge % (one, port)) for one in (PASSWORD, "s3cr3t-no"))
         for call_there in ("INFO", "STREAM.DELETE.S"):

@@ -5,7 +5,8 @@ import threading
 
 from harness import wait_until
 from harness.mqtt import PUBACK
-from harness.mqtt_cluster import RETAINED, STORE, MqttClusterCase, brief, numbers, payloads, troupe_only
+from harness.mqtt_cluster import RETAINED, STORE, MqttClusterCase, block, brief, numbers, payloads, troupe_only
+from harness.replica_case import ON
 from harness.server import patience
 
 COUNT = 150
@@ -109,11 +110,12 @@ class Failover(MqttClusterCase):
         self.assertEqual(self.retained_at(b, "t"), {"t": b"49"})
 
     def test_without_a_quorum(self):
-        a, b, c = self.three('js_api_timeout: "2s"')
+        a, b, c = self.three()
         stored = self.subscribed(self.persistent(a, "valve", False), "t")
         live, waiting, quick = self.subscriber(a, "quick", qos=0), self.connected(a), self.connected(a)
         waiting.publish("t", b"before", 1)
         self.assertEqual(payloads(stored.take(1)), [b"before"])
+        a.reload(ON + block('js_api_timeout: "2s"'))  # only for the logins that have to fail
         self.kill(b, c)
         pid = waiting.begin_publish("t", b"waits", 1)
         self.assertEqual(self.device(a).login("pump", clean=False, will=("t", b"of a refused client", 1)), 3)

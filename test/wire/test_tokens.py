@@ -227,7 +227,8 @@ class Keys(IssuerCase):
         server = doomed(self, token_config(self.issuer.config))
         server.wait_log("signing keys: ")
         self.issuer.answering.clear()
-        self.raw(server).send(connect_line(auth_token=self.issuer.token(header={"kid": "unknown"})))
+        token = self.issuer.token(header={"kid": "unknown"})
+        self.raw(server).send(connect_line(auth_token=token))
         wait_until(lambda: self.issuer.fetches() == 2, "the fetch")
         server.signal(signal.SIGINT)
         self.assertEqual(server.wait_exit(4), 0)  # the fetch would take 5 s
@@ -235,9 +236,10 @@ class Keys(IssuerCase):
     def test_a_reload_releases_the_logins_of_a_removed_issuer(self):
         server = self.serving(self.issuer.config)
         self.issuer.answering.clear()
+        token = self.issuer.token(header={"kid": "unknown"})
         c = self.raw(server)
         c.read_info()
-        c.send(connect_line(auth_token=self.issuer.token(header={"kid": "unknown"})))
+        c.send(connect_line(auth_token=token))
         wait_until(lambda: self.issuer.fetches() == 2, "the fetch")
         server.reload("accounts { SHOP { users: [{user: app, password: p}] }, LAB {} }")
         c.expect_closed(UNAVAILABLE)

@@ -64,7 +64,12 @@ class Dashboard(UiCase):
             b.send(pub("orders.new", "x" * 1000) * 200).fence()
             self.client(name="watcher", user="a", **{"pass": "p"}).send("SUB > 1\r\n").fence()
             a.send(pub("orders.new", "y" * 100) * 300).read_to_fence()
-            page.wait("document.querySelector('#tile-in_msgs b').textContent.match(/^[1-9]/) !== null", "a rate")
+
+            def has_rate() -> bool:
+                b.send(pub("orders.new", "x") * 10).fence()  # a burst shows for one refresh only
+                return bool(page.value("document.querySelector('#tile-in_msgs b').textContent.match(/^[1-9]/) !== null"))
+
+            wait_until(has_rate, "a rate", page.deadline)
             page.shows("#table", "first-of-two")
             page.save("overview")
             page.follow("Connections")
