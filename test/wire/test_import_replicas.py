@@ -173,7 +173,7 @@ class ImportOnEachServer(ReplicaCase):
         with Server("-js", "-sd", store) as server:
             info = json.loads(Caller(self, server).ask("$JS.API.STREAM.INFO.S")[1])
             self.assertEqual((info["config"]["num_replicas"], info["state"]["messages"]), (1, 11))
-            self.assertIn("had 3 replicas in nats-server", server.log())
+            server.wait_log("had 3 replicas in nats-server")
         self.assertEqual(list(pathlib.Path(store).glob("troupe/streams/*/origin")), [])
 
     def test_a_damaged_origin_keeps_its_stream_closed(self) -> None:
@@ -181,6 +181,7 @@ class ImportOnEachServer(ReplicaCase):
         for origin in pathlib.Path(node.store).glob("troupe/streams/*/origin"):
             origin.write_bytes(origin.read_bytes()[:-1])
         node.start()
+        node.server.wait_log("'$G > S' is offline: ")
         self.assertRegex(node.server.log(), r"'\$G > S' is offline: .*/origin: .*import it into an empty folder again")
 
     def test_one_node_may_import_all_stores(self) -> None:

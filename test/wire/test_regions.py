@@ -107,6 +107,7 @@ class Extension(Moves):
         for node in hub:
             node.start()
         self.await_one_cluster(hub + edge)
+        wait_until(lambda: all(node.meta()["cluster_size"] >= 3 for node in hub + edge), "the news of the last voter", PATIENCE)
         self.assertEqual({(node.meta()["leader"][:3], node.meta()["cluster_size"]) for node in hub + edge}, {("hub", 3)})
         h, e = self.at(hub[0]), self.at(edge[0])
         self.assertEqual([self.make(edge[0], "E")["name"], self.make(edge[0], "S", placement={"cluster": "hub"})["name"],

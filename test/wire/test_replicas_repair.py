@@ -177,7 +177,7 @@ class AtTheStart(RepairCase):
             path.unlink()
         with patience(4 * DEADLINE):  # 66 MB are slow under the thread sanitizer
             self.cluster.start(damaged)
-        self.assertIn(f"{REPAIRED}, with 66 messages", damaged.server.log())
+        damaged.server.wait_log(f"{REPAIRED}, with 66 messages")
         self.lead(damaged).consumer(ack_policy="none")
         reader = self.reader(damaged)
         self.assertEqual([reader.pull(batch=1).next().body.rstrip() for _ in range(110)], [body(seq) for seq in range(1, 111)])

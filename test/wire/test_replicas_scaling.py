@@ -36,8 +36,8 @@ class Scaling(MemberCase):
                 self.assertEqual(self.update(num_replicas=count)["config"]["num_replicas"], count)
                 self.settled(count)
                 self.assertEqual([self.a.api(f"CONSUMER.INFO.S.{name}")["num_ack_pending"] for name in "CM"], [step + 1] * 2)
-        folders = [name for node in nodes for part in ("streams", "quarantine") for name in os.listdir(f"{node.store}/troupe/{part}")]
-        self.assertEqual(len(folders), storage == "file")
+        parents = [f"{node.store}/troupe/{part}" for node in nodes for part in ("streams", "quarantine")]
+        wait_until(lambda: sum(len(os.listdir(one)) for one in parents) == int(storage == "file"), "the removal of the other replicas' folders")
 
     def test_a_file_stream_scales_with_its_consumers(self) -> None:
         self.scale_up_and_down("file")

@@ -147,6 +147,9 @@ class OneNode(TlsCase):
                 ("outbound gateway", f'gateway {{ name: w, listen: "{west}", {gateways} }}', f'gateway {{ name: e, listen: "{east}", {gateways} }}')):
             self.start(config=there)
             server = self.start(FLAG, config=here, monitor=True)
+            if kind != "leaf":  # a gateway's end counts as a loss only after its first PONG
+                wait_until(lambda s=server: any(one["connection"]["rtt"] != "0s" for one in s.json("/gatewayz").get("outbound_gateways", {}).values()),
+                           "a confirmed gateway")
             fail(server, "link", port if kind == "leaf" else west)
             await_row(server, kind, 1)
 
