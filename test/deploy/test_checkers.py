@@ -121,6 +121,12 @@ class Quorum(unittest.TestCase):
         self.assertEqual(group.objection("b"), "the meta group needs 2 of its 3 servers and would have 1 (c: down or behind)")
         self.assertEqual([group.objection("c"), group.objection("d"), group.objection("b", at_best=True)], ["", "", ""])
 
+    def test_a_replica_without_a_vote_makes_no_majority(self) -> None:
+        replicas = [{"name": "b", "current": True}, {"name": "c", "current": True, "pending": True}]
+        stream = {"name": "S", "cluster": {"leader": "a", "replicas": replicas}}
+        (group,) = groups_of("a", {"a": {"account_details": [{"name": "A", "stream_detail": [stream]}]}})
+        self.assertEqual(group.objection("a"), "the stream A > S needs 2 of its 3 servers and would have 1 (c: down or behind)")
+
 
 class Drawing(unittest.TestCase):
     def test_slots_terms_and_foreign_text(self) -> None:

@@ -18,7 +18,7 @@ class Group:
     name: str
     size: int
     members: frozenset[str]
-    current: frozenset[str]  # empty without a leader
+    current: frozenset[str]  # voters only; empty without a leader
 
     @property
     def majority(self) -> int:
@@ -53,7 +53,7 @@ def groups_of(server: str, jsz: dict[str, dict[str, Any]]) -> list[Group]:
         if own:
             view = views.get(own.get("leader"), {}).get(name) or own
             names = frozenset({server, *members(view)})
-            current = [r.get("name") for r in view.get("replicas") or [] if r.get("current") and not r.get("offline")]
+            current = [r.get("name") for r in view.get("replicas") or [] if r.get("current") and not r.get("offline") and not r.get("pending")]
             found.append(Group(name, view.get("cluster_size") or len(names), names,
                                frozenset([view["leader"], *current] if view.get("leader") else [])))
     return found
