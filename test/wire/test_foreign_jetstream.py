@@ -74,7 +74,7 @@ class BesideNatsServer(Case):
         found = wait_until(lambda: problems(troupe, "foreign_jetstream"), "the problem", deadline=30)
         self.assertEqual(found[0]["severity"], "warning")
         self.assertEqual(problems(troupe, "second_jetstream"), [])
-        self.assertIn("Troupe does not replicate with nats-server", troupe.log())
+        troupe.wait_log("Troupe does not replicate with nats-server")
 
     def test_clients_of_a_plain_go_node_get_one_answer(self) -> None:
         troupe = self.node(more=self.jetstream())

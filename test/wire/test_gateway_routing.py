@@ -36,7 +36,8 @@ class Routing(SuperCluster):
         time.sleep(0.7)  # its distance
         peer.wire.send("PONG\r\nRS+ $G work q 1\r\n")
         near = self.member("near", [west])
-        wait_until(lambda: west.json("/gatewayz")["outbound_gateways"].get("near", {}).get("connection", {}).get("rtt"), "its distance")
+        wait_until(lambda: west.json("/gatewayz")["outbound_gateways"].get("near", {}).get("connection", {}).get("rtt", "0s") != "0s",
+                   "its distance")
         sender, worker = self.client(west), self.client(near).send("SUB work q 1\r\n")
         self.assertEqual(self.count(sender, "work", worker), [100])
         self.assertEqual(self.count(sender, "work", worker.send("UNSUB 1\r\n")), [0])

@@ -189,7 +189,7 @@ class Time(StapleCase):
         responder.status[serial_of(certificate)] = REVOKED
         client.wait_closed()
         wait_until(lambda: not server.alive(), "the end", 20)
-        self.assertIn(f"Received OCSP status for Client certificate '{certificate.cert}': revoked", server.log())
+        server.wait_log(f"Received OCSP status for Client certificate '{certificate.cert}': revoked")
 
     def test_without_an_answer_nobody_gets_in_until_there_is_one(self):
         responder = self.responder(lifetime=3)

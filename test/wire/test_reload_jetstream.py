@@ -149,7 +149,7 @@ class RemovedAccount(AccountCase):
         server = self.server_with(ON + accounts(A=ON, B=ON))
         self.user(server, "A").create("S")
         server.reload(ON + accounts(B=ON))
-        self.assertIn("1 stored streams of account A stay closed", server.log())
+        server.wait_log("1 stored streams of account A stay closed")
         self.assertEqual(server.json("/jsz")["streams"], 0)
 
         def closed() -> list[str]:

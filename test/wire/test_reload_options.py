@@ -107,9 +107,9 @@ class Names(ReloadOptionCase):
         with self.running("") as t:
             t.reload("feature_flags: {js_ack_fc_v2: true}\n", go_refuses="config reload not supported for FeatureFlags: old=")
             self.assertTrue(t.varz()["feature_flags"]["js_ack_fc_v2"])
-            self.assertIn("Reloaded: feature_flags js_ack_fc_v2 = true\n", t.server.log())
+            t.server.wait_log("Reloaded: feature_flags js_ack_fc_v2 = true\n")
             t.reload("feature_flags: {js_ack_fc_v2: true, js_akc: true}\n")
-            self.assertIn("Reloaded: feature_flags, unsupported: js_akc\n", t.server.log())
+            t.server.wait_log("Reloaded: feature_flags, unsupported: js_akc\n")
 
     @troupe_only
     def test_reactors(self):
@@ -164,10 +164,10 @@ class Files(ReloadOptionCase):
             waits()
             self.assertEqual(noted(), 0)
             t.reload(users + "prof_block_rate: 1\n")
-            self.assertIn("Reloaded: prof_block_rate = 1\n", t.server.log())
+            t.server.wait_log("Reloaded: prof_block_rate = 1\n")
             wait_until(lambda: waits() or noted(), "waits to be noted")
             t.reload(users + "prof_block_rate: 0\n")
-            self.assertIn("Reloaded: prof_block_rate = 0\n", t.server.log())
+            t.server.wait_log("Reloaded: prof_block_rate = 0\n")
             before = noted()
             for _ in range(3):
                 waits()

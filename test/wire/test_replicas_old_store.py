@@ -74,7 +74,7 @@ class OldStore(ReplicaCase):
         self.content(away)
         self.cluster.start(first)
         self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"pay 99"}] * 3)
-        self.assertIn("contradicts an entry that is committed here", first.server.log())
+        first.server.wait_log("contradicts an entry that is committed here")
         self.assertNotIn("malformed", self.cluster.log())
         restored.server.wait_log(OLD)
         wait_until(lambda: {"old_store", "stream_quarantined"} <= set(first.problems()), "the problems")
@@ -103,7 +103,7 @@ class OldStore(ReplicaCase):
         self.cluster.start()
         wait_until(lambda: later[0].meta()["cluster_size"] == 3, "three voters")
         self.scale_up_and_return(founder, old)
-        self.assertIn("it was the only voter", founder.server.log())
+        founder.server.wait_log("it was the only voter")
         self.assertEqual([self.content(node)[1] for node in nodes], [{1: b"one", 2: b"two"}] * 3)
 
     def scale_up_and_return(self, founder: Node, old: str) -> None:

@@ -68,7 +68,7 @@ class AtTheStart(RepairCase):
         flip(damaged, body(1))
         self.cluster.start(damaged)
         self.check(damaged)
-        self.assertIn(f"{REPAIRED}, with 1 message", damaged.server.log())
+        damaged.server.wait_log(f"{REPAIRED}, with 1 message")
         self.assertIn("replica_repaired", problems(damaged))
         self.assertEqual(len(files(damaged, "quarantine/replica-*-1.seg")), 1)
         self.assertTrue(self.lead(damaged).publish("s.1", "again", header(Nats_Msg_Id="id1"))["duplicate"])

@@ -32,7 +32,7 @@ class Volumes(RoomCase):
         leader.server.wait_log("has ceased to lead before a commit")
         # Under a sanitizer 7 MB can take one turn of seconds, and the others then depose the leader first.
         if not (os.environ.get("WIRE_SANITIZED") and "its beats are missing" in self.cluster.log()):
-            self.assertIn("a majority has no room for its last messages", leader.server.log())
+            leader.server.wait_log("a majority has no room for its last messages")
 
     def fill_and_empty(self, nodes: list[Node]) -> None:
         self.stream(retention="workqueue")

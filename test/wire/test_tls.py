@@ -444,11 +444,11 @@ class Reload(TlsCase):
         server = self.start(config="# nothing\nping_max: 3\n")
         plain = self.client(server)
         server.reload(tls() + "ping_max: 3\n")
-        self.assertIn("Reloaded: tls = enabled", server.log())
+        server.wait_log("Reloaded: tls = enabled")
         self.secure(server).fence()
         plain.fence()
         server.reload("ping_max: 3\n")
-        self.assertIn("Reloaded: tls = disabled", server.log())
+        server.wait_log("Reloaded: tls = disabled")
         self.client(server).fence()
 
     def test_keys_no_longer_pinned(self):
@@ -463,7 +463,7 @@ class Reload(TlsCase):
         server.reload(config(CLIENT))
         goes.wait_closed()
         stays.fence()
-        self.assertIn("Disconnect 1 clients due to pinned certs reload", server.log())
+        server.wait_log("Disconnect 1 clients due to pinned certs reload")
 
 
 def _suite(openssl_name):

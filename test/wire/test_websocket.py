@@ -15,8 +15,8 @@ from harness.websocket import (CLOSE, CONTINUATION, DEFLATE, PING, PONG, TEXT, W
 class Basics(WebSocketCase):
     def test_ports_file_and_log(self):
         self.assertRegex(self.server.ports["websocket"][0], r"^ws://127\.0\.0\.1:\d+$")
-        self.assertIn(f"Listening for websocket clients on {self.server.ports['websocket'][0]}", self.server.log())
-        self.assertIn("Websocket not configured with TLS. DO NOT USE IN PRODUCTION!", self.server.log())
+        self.server.wait_log(f"Listening for websocket clients on {self.server.ports['websocket'][0]}")
+        self.server.wait_log("Websocket not configured with TLS. DO NOT USE IN PRODUCTION!")
 
     def test_info(self):
         info = self.ws().read_info()

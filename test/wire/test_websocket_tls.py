@@ -23,7 +23,7 @@ class SecureCase(WebSocketCase):
 class Secure(SecureCase):
     def test_ports_file_and_log(self):
         self.assertRegex(self.server.ports["websocket"][0], r"^wss://127\.0\.0\.1:\d+$")
-        self.assertIn("Listening for websocket clients on wss://127.0.0.1:", self.server.log())
+        self.server.wait_log("Listening for websocket clients on wss://127.0.0.1:")
         self.assertNotIn("DO NOT USE IN PRODUCTION", self.server.log())
 
     def test_info(self):

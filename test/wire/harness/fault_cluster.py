@@ -125,9 +125,11 @@ class FaultCluster(LocalNodes):
                 wait_until(lambda stream=stream: self.leader(stream) == name, f"{name} to lead {stream}", PATIENCE)
 
     def current(self, stream: str) -> set[str]:
-        """The leader, and the replicas that have caught up with it."""
+        """The leader, and the replicas that have caught up with it and vote."""
         group = self.api(f"STREAM.INFO.{stream}")["cluster"]
-        return {group["leader"], *(replica["name"] for replica in group["replicas"] if replica["current"])} if group.get("leader") else set()
+        if not group.get("leader"):
+            return set()
+        return {group["leader"], *(one["name"] for one in group["replicas"] if one["current"] and not one.get("pending"))}
 
     def wait_current(self, *streams: str) -> None:
         """For streams with a replica on each node."""

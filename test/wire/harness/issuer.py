@@ -18,6 +18,7 @@ import threading
 import time
 
 from .certificates import _openssl
+from .server import free_port
 
 DISCOVERY = "/.well-known/openid-configuration"
 CURVES = {"P-256": ("ES256", 32), "P-384": ("ES384", 48), "P-521": ("ES512", 66)}
@@ -106,7 +107,7 @@ class Issuer:
         self.keys = [signing_key("key-0")]
         self.answers, self.requests = {}, []
         self.answering = threading.Event()
-        self.port = self._rotations = 0
+        self.port, self._rotations = free_port(), 0
         self.start()
         self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.port}"
         self.config = f'url: "{self.url}", audience: "{audience}"'
@@ -116,7 +117,7 @@ class Issuer:
     def start(self):
         """After `stop`, on the same port."""
         self._server = http.server.ThreadingHTTPServer(("127.0.0.1", self.port), Handler)
-        self._server.issuer, self.port = self, self._server.server_port
+        self._server.issuer = self
         self._server.handle_error = lambda *_: None  # a client that has given up
         if self.certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -14,6 +14,7 @@ from .jetstream_cluster import JetStreamCluster, Node
 from .server import Server, Timeout, wait_until
 
 ON = "jetstream: enabled\n"
+GIVEN_UP = "has not taken over in time"  # a successor that stalls for 1 s; the log asks to repeat the step-down
 _numbers = itertools.count()
 
 
@@ -105,7 +106,9 @@ class ReplicaCase(StreamCase):
         return self.named(wait_until(lambda: self.group(stream, via).get("leader"), f"a leader of {stream}"))
 
     def await_current(self, stream: str = "S") -> None:
-        wait_until(lambda: all(peer["current"] for peer in self.group(stream)["replicas"] if self.named(peer["name"]).is_up),
+        """A new replica is current before it has its vote, and cannot lead until then."""
+        wait_until(lambda: all(peer["current"] and not peer.get("pending")
+                               for peer in self.group(stream)["replicas"] if self.named(peer["name"]).is_up),
                    f"current replicas of {stream}")
 
     def kill(self, *nodes: Node) -> None:
@@ -119,15 +122,24 @@ class ReplicaCase(StreamCase):
 
     def lead(self, node: Node, stream: str = "S") -> Caller:
         """Makes it the leader, so that answers come from its replica."""
-        self.await_current(stream)
-        if self.leader(stream, node) is not node:
+        def has_lead() -> bool:
+            self.await_current(stream)
+            leader = self.leader(stream, node)
+            if leader is node:
+                return True
+            before = leader.server.log().count(GIVEN_UP)
             answer = self.at(node).api(f"STREAM.LEADER.STEPDOWN.{stream}", {"placement": {"preferred": node.name}})
             self.assertNotIn("error", answer)
             try:
                 wait_until(lambda: self.leader(stream, node) is node, f"{node} to lead {stream}")
             except Timeout as late:
+                if leader.server.log().count(GIVEN_UP) > before:
+                    return False
                 late.add_note("\n".join(f"{one}:\n{one.server.log()[-2500:]}" for one in self.others()))
                 raise
+            return True
+
+        self.assertTrue(has_lead() or has_lead(), f"{node} {GIVEN_UP}, twice")
         return self.at(node)
 
     def content(self, node: Node, stream: str = "S") -> Any:
