@@ -3,6 +3,7 @@
 import base64
 import itertools
 import json
+import sys
 from collections.abc import Iterable
 from typing import Any
 
@@ -14,7 +15,6 @@ from .jetstream_cluster import JetStreamCluster, Node
 from .server import Server, Timeout, wait_until
 
 ON = "jetstream: enabled\n"
-GIVEN_UP = "has not taken over in time"  # a successor that stalls for 1 s; the log asks to repeat the step-down
 _numbers = itertools.count()
 
 
@@ -122,24 +122,27 @@ class ReplicaCase(StreamCase):
 
     def lead(self, node: Node, stream: str = "S") -> Caller:
         """Makes it the leader, so that answers come from its replica."""
+        given_up = f" > {stream}' keeps its leader"  # its successor stalled for 1 s; the line asks to repeat the step-down
+
         def has_lead() -> bool:
             self.await_current(stream)
             leader = self.leader(stream, node)
             if leader is node:
                 return True
-            before = leader.server.log().count(GIVEN_UP)
+            before = leader.server.log().count(given_up)
             answer = self.at(node).api(f"STREAM.LEADER.STEPDOWN.{stream}", {"placement": {"preferred": node.name}})
             self.assertNotIn("error", answer)
             try:
                 wait_until(lambda: self.leader(stream, node) is node, f"{node} to lead {stream}")
             except Timeout as late:
-                if leader.server.log().count(GIVEN_UP) > before:
+                if leader.server.log().count(given_up) > before:
+                    print(f"{node} has not taken {stream} over in time", file=sys.stderr)
                     return False
                 late.add_note("\n".join(f"{one}:\n{one.server.log()[-2500:]}" for one in self.others()))
                 raise
             return True
 
-        self.assertTrue(has_lead() or has_lead(), f"{node} {GIVEN_UP}, twice")
+        self.assertTrue(has_lead() or has_lead(), f"{node} was late for two handovers")
         return self.at(node)
 
     def content(self, node: Node, stream: str = "S") -> Any:
