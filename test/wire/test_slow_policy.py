@@ -61,7 +61,7 @@ class Adaptive(SlowReaderCase):
         slow, publisher = self.slow_reader(self.server, "feed"), self.client(name="loader")
         self.flood(publisher, "feed")
         self.assertEqual(self.holds(self.server, slow), f'"loader" (cid {publisher.info["client_id"]})')
-        self.drained(self.subscribed(self.server, "feed"))
+        self.drained(self.client().send("SUB feed 1\r\n"))  # no fence: the flood can come before its PONG
         self.is_evicted(self.server, slow)
 
     def test_requests_pass_while_a_flood_to_the_reader_alone_waits(self) -> None:
