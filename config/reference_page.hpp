@@ -1,4 +1,4 @@
-// The reference of all options as a page: docs/configuration.md, written from the table.
+// The reference of all options as a page: docs/reference/configuration.md, written from the table.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // This release, and the levels of the protocol between nodes that it speaks.
-// docs/architecture-releases.md has the rules for a new level. Any thread.
+// docs/internals/releases.md has the rules for a new level. Any thread.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // The small files beside the segments: a head with magic, format and sum, then fields one behind
-// the other. docs/storage-format.md has the bytes. Fields are only ever added at the end.
+// the other. docs/internals/storage-format.md has the bytes. Fields are only ever added at the end.
 //
 // Pure. Safe on any bytes.
 #pragma once

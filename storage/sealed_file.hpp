@@ -1,5 +1,5 @@
 // A file that is replaced as a whole: a head with magic, format and sum, then its body.
-// docs/storage-format.md has the bytes.
+// docs/internals/storage-format.md has the bytes.
 //
 // Any thread. Safe on any bytes.
 #pragma once

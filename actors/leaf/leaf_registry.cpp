@@ -125,7 +125,7 @@ void leaf_registry::join(leaf_member& link, const std::string& account_name) {
               go_quote(rules_->self.domain), go_quote(domain));
   else if (account->is_system() && (rules_->self.jetstream || !domain.empty()))
     log::warn("{} - JetStream not extended: give each side a domain of its own, or see "
-              "docs/regions.md",
+              "docs/guides/regions.md",
               link.label());
   if (!node_.events) return;
   node_.events->connected(as_connection(link));

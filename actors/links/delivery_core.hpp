@@ -1,7 +1,7 @@
 // Where a message goes next: which reactors and which other servers get it, each at most once, and
 // for which queue groups.
 //
-// Pure. docs/architecture-links.md has the rules as a table.
+// Pure. docs/internals/links.md has the rules as a table.
 #pragma once
 
 #include <random>

@@ -1,5 +1,5 @@
 // One member of a Raft group: messages, finished writes and the time go in, and `flush` returns
-// what to send, write and read. docs/architecture-raft.md has the rules; `group_member.hpp`
+// what to send, write and read. docs/internals/raft.md has the rules; `group_member.hpp`
 // describes the calls of the same name.
 //
 // Pure. It follows a leader (`follower_role`), leads (`leader_role`), or has neither; `election`

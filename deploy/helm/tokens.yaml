@@ -1,4 +1,4 @@
-# Logins by the tokens of service accounts. Give it to Helm after values.yaml; docs/tokens.md has the client's side.
+# Logins by the tokens of service accounts. Give it to Helm after values.yaml; docs/guides/tokens.md has the client's side.
 config:
   merge:
     accounts:

@@ -460,7 +460,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: Replicas on {{ $labels.peer }} do not keep up"
-          runbook_url: docs/replicas.md#watching-it
+          runbook_url: docs/guides/replicas.md#watching-it
       # More than three for each group: creating a stream or a rolling restart takes fewer. Short-lived streams count too.
       - alert: TroupeLeadersFlap
         expr: increase(troupe_raft_elections_won_total[15m]) > 3 * sum without (role) (troupe_raft_groups)
@@ -468,7 +468,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: Leaders keep changing"
-          runbook_url: docs/replicas.md#watching-it
+          runbook_url: docs/guides/replicas.md#watching-it
   - name: troupe-backup
     rules:
       # One server saves its whole cluster, so the newest time counts, also that of a server which is down.
@@ -483,4 +483,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ or $labels.cluster_name $labels.instance }}: There is no good backup of the last 25 hours"
-          runbook_url: docs/backup.md#the-age-of-the-last-backup
+          runbook_url: docs/guides/backup.md#the-age-of-the-last-backup

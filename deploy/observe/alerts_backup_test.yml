@@ -17,8 +17,8 @@ tests:
           - exp_labels: {cluster_name: east, severity: warning}
             exp_annotations:
               summary: "east: There is no good backup of the last 25 hours"
-              runbook_url: docs/backup.md#the-age-of-the-last-backup
+              runbook_url: docs/guides/backup.md#the-age-of-the-last-backup
           - exp_labels: {instance: failing, severity: warning}
             exp_annotations:
               summary: "failing: There is no good backup of the last 25 hours"
-              runbook_url: docs/backup.md#the-age-of-the-last-backup
+              runbook_url: docs/guides/backup.md#the-age-of-the-last-backup

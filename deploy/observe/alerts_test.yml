@@ -58,7 +58,7 @@ tests:
           - exp_labels: {instance: a, peer: slow, severity: warning}
             exp_annotations:
               summary: "a: Replicas on slow do not keep up"
-              runbook_url: docs/replicas.md#watching-it
+              runbook_url: docs/guides/replicas.md#watching-it
   - name: a rolling restart raises no alert, elections without end do
     interval: 1m
     input_series:
@@ -74,7 +74,7 @@ tests:
           - exp_labels: {instance: flapping, severity: warning}
             exp_annotations:
               summary: "flapping: Leaders keep changing"
-              runbook_url: docs/replicas.md#watching-it
+              runbook_url: docs/guides/replicas.md#watching-it
   - name: a quick repair raises one alert, for the disk
     interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-// /metrics: figures of the node for Prometheus and its kind. Names: docs/monitoring.md. Pure.
+// /metrics: figures of the node for Prometheus and its kind. Names: docs/reference/monitoring.md. Pure.
 #pragma once
 
 #include "actors/observe/cluster_snapshot.hpp"

@@ -1,5 +1,5 @@
 // What MQTT says of a message beside its topic and payload, as a NATS header block and back.
-// docs/mqtt.md has the table. Pure.
+// docs/guides/mqtt.md has the table. Pure.
 //
 // No text of a client stands in a block as it came, unless it is a harmless header line. Blocks
 // that are read come from any NATS client.

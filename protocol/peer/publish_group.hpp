@@ -1,5 +1,5 @@
 // The handover group in which a stream of a cluster takes publishes, and the stamps that number
-// them. docs/architecture-replicas.md has the protocol.
+// them. docs/internals/replicas.md has the protocol.
 //
 // Pure. The readers are safe on any text.
 #pragma once

@@ -1,5 +1,5 @@
 // The subjects on which Troupe nodes replicate. In every account only the server's own components,
-// routes and gateways publish and receive them; docs/architecture-routing.md has the rules.
+// routes and gateways publish and receive them; docs/internals/routing.md has the rules.
 #pragma once
 
 #include <cstdint>

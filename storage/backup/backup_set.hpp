@@ -1,5 +1,5 @@
 // The directory of `troupe backup`: a folder for each run, with a manifest of all streams as they
-// were then. docs/storage-format.md has the format.
+// were then. docs/internals/storage-format.md has the format.
 //
 // A run only adds files, and its manifest comes last. No name that a user chose becomes a path.
 // Waits for the disk; one thread.

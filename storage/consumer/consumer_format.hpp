@@ -1,4 +1,4 @@
-// How consumers.log is written: a header, then records of changes. docs/storage-format.md has the
+// How consumers.log is written: a header, then records of changes. docs/internals/storage-format.md has the
 // bytes.
 //
 // Every release reads what earlier ones have written, so fields are only ever added: in reserved

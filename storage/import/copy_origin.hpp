@@ -1,5 +1,5 @@
 // The file `origin` of an imported stream: it is one of the copies of a nats-server cluster, and
-// has not been served since. docs/storage-format.md has the bytes.
+// has not been served since. docs/internals/storage-format.md has the bytes.
 //
 // The functions with a `file_system` wait for the disk. The decoder is safe on any bytes.
 #pragma once

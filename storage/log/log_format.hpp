@@ -1,5 +1,5 @@
 // The bytes of the node's log: parts, frames, records and the files of members and key.
-// docs/storage-format.md lists them.
+// docs/internals/storage-format.md lists them.
 //
 // Pure, but for the nonces of a key. Decoders are safe on any bytes.
 #pragma once

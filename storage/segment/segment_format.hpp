@@ -1,4 +1,4 @@
-// How a segment file is written: a header, then frames of records. docs/storage-format.md has the
+// How a segment file is written: a header, then frames of records. docs/internals/storage-format.md has the
 // bytes.
 //
 // Every release reads what earlier ones have written, so fields are only ever added: in reserved

@@ -112,13 +112,13 @@ TEST_CASE("option paths: each key on the way to an option is one that a file may
   CHECK(listed.find(" gateway.authorization.proxy_required ") != std::string::npos);
 }
 
-TEST_CASE("reference page: docs/configuration.md is what the table says", "[config]") {
-  auto path = troupe::test::data_path("docs/configuration.md");
+TEST_CASE("reference page: docs/reference/configuration.md is what the table says", "[config]") {
+  auto path = troupe::test::data_path("docs/reference/configuration.md");
   if (std::getenv("TROUPE_GOLDEN")) std::ofstream(path) << reference_page();
   std::ifstream in(path);
   std::stringstream text;
   text << in.rdbuf();
-  INFO("the table has changed: build/dev/troupe --help_config > docs/configuration.md");
+  INFO("the table has changed: build/dev/troupe --help_config > docs/reference/configuration.md");
   CHECK((text.str() == reference_page()));
 }
 

@@ -189,7 +189,7 @@ class Documents(unittest.TestCase):
             self.assertGreater(ran.get(f"docs/{job}.md", 0), 0, job)
 
     def test_every_page_of_the_monitor_is_described(self):
-        with open(os.path.join(ROOT, "docs", "monitoring.md"), encoding="utf-8") as f:
+        with open(os.path.join(ROOT, "docs/reference/monitoring.md"), encoding="utf-8") as f:
             table = f.read().split("## Pages")[1].split("\n## ")[0]
         rows = [line.split("|")[1] for line in table.splitlines() if line.startswith("| `")]
         described = {path for row in rows for path in re.findall(r"`(/[^`]*)`", row)}

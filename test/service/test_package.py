@@ -117,7 +117,7 @@ class Package(unittest.TestCase):
         self.assertEqual(changes(machine) - before, {"/var/lib/troupe/mine"})
 
     def test_from_source_as_the_manual_has_it(self) -> None:
-        with open(os.path.join(TREE, "docs", "install.md"), encoding="utf-8") as f:
+        with open(os.path.join(TREE, "docs/guides/install.md"), encoding="utf-8") as f:
             commands = f.read().split("## From source")[1].split("```sh\n")[1].split("```")[0]
         machine = Machine(self, self.folder)
         if machine.run("test", "-d", TREE, check=False).returncode != 0:

@@ -26,7 +26,7 @@ class Bytes(Rules):
         """An older meta leader would drop it, and an older replica would go offline."""
         tables = tree.read("protocol/jetstream/stream_record.hpp") + tree.read("protocol/jetstream/consumer_config.cpp")
         self.assertEqual(len(re.findall(r"\bfield(?:_if)?<", tables)), 99,
-                         "give the option a level_feature (docs/architecture-releases.md), then correct this count")
+                         "give the option a level_feature (docs/internals/releases.md), then correct this count")
 
     def test_every_recorded_file_is_read(self):
         read = set(re.findall(r'\brecording \w+\("([^"]+)"', byte_tests()))

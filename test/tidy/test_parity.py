@@ -35,7 +35,7 @@ def pages():
 class Manual(Rules):
     def test_links_lead_to_files_and_headings(self):
         found = [(page, *link) for page in pages() for link in links(page)]
-        self.assertIn(("README.md", "docs/clusters.md", "jetstream"), found)
+        self.assertIn(("README.md", "docs/guides/clusters.md", "jetstream"), found)
         self.none([f"{page}: {path}#{anchor}" for page, path, anchor in found
                    if not (tree.ROOT / path).exists() or (anchor and anchor not in anchors(path))], "no such file or heading")
 
@@ -52,12 +52,12 @@ class Manual(Rules):
         self.none(set(first_table("README.md")) - set(first_table("bench/README.md")), "not among the first rows of bench/README.md")
 
     def test_features_names_the_blocks_that_are_not_built(self):
-        states = [found for section in tree.read("docs/configuration.md").split("\n## ") if "| works |" in section
+        states = [found for section in tree.read("docs/reference/configuration.md").split("\n## ") if "| works |" in section
                   for found in re.findall(r"^\| `(\w+)`[^|]*\| map \|.*\| (works|not yet).*See \[\1\]", section, re.M)]
         self.assertTrue(states)
         blocks = [block for block, state in states if state == "not yet"]
-        missing = prose("docs/features.md").split("## Not built")[1].split("\n## ")[0].lower()
-        self.none([block for block in blocks if block not in missing], "docs/features.md does not list it as not built")
+        missing = prose("docs/reference/features.md").split("## Not built")[1].split("\n## ")[0].lower()
+        self.none([block for block in blocks if block not in missing], "docs/reference/features.md does not list it as not built")
 
 
 if __name__ == "__main__":

@@ -194,7 +194,7 @@ class Own(Behaviour, ClusterCase):
 
     def test_the_example_of_the_manual(self) -> None:
         """As printed, with ports of this machine in place of the three machines."""
-        page = (pathlib.Path(__file__).parents[2] / "docs" / "clusters.md").read_text(encoding="utf-8")
+        page = (pathlib.Path(__file__).parents[2] / "docs/guides/clusters.md").read_text(encoding="utf-8")
         places = [f"127.0.0.1:{free_port()}" for _ in range(3)]
         page = re.sub(r"10\.0\.0\.(\d):6222", lambda found: places[int(found[1]) - 1], page)
         config, session = re.findall(r"```\w*\n(.*?)```", page, re.S)[:2]

@@ -9,7 +9,7 @@ from harness.cluster_case import cluster_url
 from harness.openmetrics import Malformed, parse
 from harness.server import is_troupe
 
-DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "monitoring.md")
+DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs/reference/monitoring.md")
 
 
 class Metrics(WireCase):

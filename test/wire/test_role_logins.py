@@ -128,7 +128,7 @@ class Access(unittest.TestCase):
         return (done.stderr if code else done.stdout).decode()
 
     def test_the_example_of_the_manual(self):
-        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/roles.md").read_text(encoding="utf-8")
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/guides/roles.md").read_text(encoding="utf-8")
         config, output = re.search(r"<<'EOF'\n(.*?)EOF\n.*?```text\n(.*?)```", page, re.S).groups()
         self.assertEqual(self.access(config, "--user", "batch"), output)
 

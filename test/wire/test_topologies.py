@@ -1,4 +1,4 @@
-"""The files of docs/topologies.md and docs/clusters.md, on free ports, do what these pages say."""
+"""The files of docs/guides/topologies.md and docs/guides/clusters.md, on free ports, do what these pages say."""
 
 import collections
 import itertools

@@ -23,7 +23,7 @@ constexpr delivery_step budget_is_spent{delivery_step::outcome::more};
 
 delivery_step read_first(stream_seq seq) { return {delivery_step::outcome::needs_read, seq}; }
 
-/// Stored: see docs/storage-format.md.
+/// Stored: see docs/internals/storage-format.md.
 std::int64_t hash_of_key(std::string_view key) {
   const std::uint64_t both = std::uint64_t{fnv1a_32(key)} << 30 ^ fnv1a_32(key, 1);
   return -1 - static_cast<std::int64_t>(both);

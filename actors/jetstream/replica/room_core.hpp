@@ -1,6 +1,6 @@
 // A replica's share in the budget of its node: which entries it takes near the limit, how it gets
 // past those that do not fit, and when its leader hands over or refuses messages.
-// docs/architecture-replicas.md has the rules and their reasons.
+// docs/internals/replicas.md has the rules and their reasons.
 //
 // To Raft a declined entry is a lost message, so safety depends on nothing here.
 //

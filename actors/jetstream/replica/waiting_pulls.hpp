@@ -1,6 +1,6 @@
 // The pull requests that may wait at a stream's leader, by reply subject, known to all replicas.
 // A new leader resumes those of which it knows the rest, and ends the others with a status.
-// docs/architecture-replicas.md has the rules.
+// docs/internals/replicas.md has the rules.
 //
 // The leader tells each new subject at once, and each second the whole list, which drops the
 // finished ones and repairs lost notes. A busy subject costs no note between two lists.

@@ -1,4 +1,4 @@
-// The records of `$MQTT_store`. docs/storage-format.md has the bytes; a change needs a new version.
+// The records of `$MQTT_store`. docs/internals/storage-format.md has the bytes; a change needs a new version.
 // Pure.
 #pragma once
 

@@ -1,4 +1,4 @@
-// What channels and a session store say to each other. docs/architecture-mqtt.md has the rules.
+// What channels and a session store say to each other. docs/internals/mqtt.md has the rules.
 //
 // Pure. Views point into the bytes that were read. All of it may come from a peer, so a reader
 // checks each text before it stands in a protocol line. A new member needs a new level.

@@ -7,7 +7,7 @@ from .jetstream.groups import members
 from .pages import fetch
 
 REMEDY = ("They are not one JetStream cluster of Troupe nodes, as far as their /jsz shows, and Troupe joins none of nats-server: "
-          "docs/rolling-upgrade.md has the steps")
+          "docs/guides/rolling-upgrade.md has the steps")
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""JetStream through the `nats` tool: the tour of docs/jetstream.md as it is printed, and `nats bench`."""
+"""JetStream through the `nats` tool: the tour of docs/guides/jetstream.md as it is printed, and `nats bench`."""
 
 import os
 import pathlib
@@ -10,7 +10,7 @@ import unittest
 from harness import Server
 from test_nats_cli import CLI
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "jetstream.md"
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/guides/jetstream.md"
 
 
 @unittest.skipUnless(CLI, "no nats command line tool: set NATS_CLI or put `nats` in PATH")

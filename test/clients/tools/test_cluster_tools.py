@@ -111,7 +111,7 @@ class Scene(ReplicaCase):
 
 
 def lines(text: str) -> list[str]:
-    """Without what differs between two runs, or as docs/replicas.md says. Sorted, since servers answer in any order."""
+    """Without what differs between two runs, or as docs/guides/replicas.md says. Sorted, since servers answer in any order."""
     text = re.sub(r"[ ─]+", " ", text)
     for pattern in UNCOMPARED:
         text = re.sub(pattern, "", text, flags=re.M)
