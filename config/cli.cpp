@@ -59,6 +59,7 @@ constexpr flag_row rows[] = {
     {"auth", "auth", flag_kind::text},
     {"m http_port", "http_port", flag_kind::integer, &o::http_port},
     {"ms https_port", "https_port", flag_kind::integer, &o::https_port},
+    {"http_base_path", "http_base_path", flag_kind::text, &o::http_base_path},
     {"P pid", "pid", flag_kind::text, &o::pid_file},
     {"ports_file_dir", "ports_file_dir", flag_kind::text, &o::ports_file_dir},
     {"l log", "log", flag_kind::text, &o::log_file},

@@ -21,6 +21,7 @@ Server Options:
     -P, --pid <file>                 Write the process id to this file
     -m, --http_port <port>           Serve monitoring over http on this port
     -ms,--https_port <port>          Serve monitoring over https on this port
+        --http_base_path <path>      Put this path in front of every monitoring page
     -c, --config <file>              Read this configuration file
     -t                               Check the configuration file and exit
         --test_reload <file>         With -t: check that a server could reload this file; exit code 3

@@ -153,6 +153,12 @@ class Commands(StatusCase):
         self.assertEqual((done.returncode, "permission denied" in done.stderr), (1, True), done.stderr)
         self.assertNotIn("Reloaded", server.log())
 
+    def test_the_flag_for_the_base_path_overrides_the_file(self) -> None:
+        server = self.start("--http_base_path", "/flag", config="http_base_path: /file", monitor=True)
+        self.assertEqual([server.http(f"{base}/varz")[0] for base in ("/flag", "/file", "")], [200, 404, 404])
+        server.reload("http_base_path: /other")
+        self.assertEqual(server.json("/flag/varz")["http_base_path"], "/flag")
+
     def test_wrong_use(self) -> None:
         server = self.start(config="http_base_path: /x", monitor=True)
         port = server.monitor_port
