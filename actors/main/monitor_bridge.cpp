@@ -14,7 +14,6 @@
 #include "actors/system/system_service.hpp"
 #include "config/version.hpp"
 #include "protocol/auth/operator_validity.hpp"
-#include "protocol/text.hpp"
 
 namespace troupe {
 
@@ -286,10 +285,8 @@ http::process_facts monitor_bridge::process() {
 
 std::map<std::string, std::string> monitor_bridge::ask_peers(const std::vector<std::string>& ids) {
   std::map<std::string, std::string> questions, out;
-  // The other server chose its id, and it becomes a token of a subject.
   for (const std::string& id : ids)
-    if (std::ranges::all_of(id, [](char c) { return is_letter(c) || is_digit(c); }))
-      questions.try_emplace(id);
+    if (observe::is_plain_server_id(id)) questions.try_emplace(id);
   const auto send = [this](const std::string& id, const reply_handler& then) {
     const std::string prefix = "$SYS.REQ.SERVER." + id;
     ask_first({prefix + ".STATUSZ", prefix + ".STATSZ"}, {}, peer_status_timeout, then);

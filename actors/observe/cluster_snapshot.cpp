@@ -1,6 +1,9 @@
 #include "actors/observe/cluster_snapshot.hpp"
 
+#include <algorithm>
 #include <string_view>
+
+#include "protocol/text.hpp"
 
 namespace troupe::observe {
 namespace {
@@ -22,6 +25,10 @@ std::string_view remedy_for(jetstream_peer::relation is) {
 }
 
 } // namespace
+
+bool is_plain_server_id(std::string_view id) {
+  return !id.empty() && std::ranges::all_of(id, [](char c) { return is_letter(c) || is_digit(c); });
+}
 
 std::string describe_separation(const jetstream_peer& peer) {
   std::string text = "streams are not replicated: each server keeps streams of its own, and ";

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "actors/observe/snapshots.hpp"
@@ -42,6 +43,9 @@ struct route_snapshot {
   /// What operators know it by.
   const std::string& name() const { return remote_name.empty() ? address : remote_name; }
 };
+
+/// Another server chooses its own id. Check it before it becomes a token of a subject.
+bool is_plain_server_id(std::string_view id);
 
 /// A server with JetStream at the other end of a route or a gateway.
 struct jetstream_peer {

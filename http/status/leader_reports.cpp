@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "protocol/text.hpp"
+#include "actors/observe/cluster_snapshot.hpp"
 
 namespace troupe::http {
 namespace {
@@ -23,17 +23,14 @@ std::size_t bytes_for_a_leaf(const config::server_options& options) {
                                  most_leader_bytes);
 }
 
-/// The other server chose its id, and it becomes a token of a subject.
-bool has_plain_id(const observe::jetstream_peer& peer) {
-  return std::ranges::all_of(peer.server_id, [](char c) { return is_letter(c) || is_digit(c); });
-}
-
 /// The own cluster's if it has any: a gateway may lead to another domain.
 std::vector<observe::jetstream_peer> relays_among(const std::vector<observe::jetstream_peer>& peers,
                                                   const std::vector<link_state>& links) {
   std::vector<observe::jetstream_peer> routed, remote;
   for (const observe::jetstream_peer& peer : peers) {
-    if (peer.is == observe::jetstream_peer::relation::nats_server || !has_plain_id(peer)) continue;
+    if (peer.is == observe::jetstream_peer::relation::nats_server
+        || !observe::is_plain_server_id(peer.server_id))
+      continue;
     const bool is_routed = std::ranges::any_of(
         links, [&](const link_state& one) { return one.kind == "route" && one.peer == peer.name; });
     auto& to = is_routed ? routed : remote;
@@ -47,7 +44,7 @@ std::string linked_server_id(const std::vector<observe::jetstream_peer>& peers,
                              const std::string& name) {
   for (const observe::jetstream_peer& peer : peers)
     if (peer.name == name && peer.is == observe::jetstream_peer::relation::replicates
-        && has_plain_id(peer))
+        && observe::is_plain_server_id(peer.server_id))
       return peer.server_id;
   return {};
 }

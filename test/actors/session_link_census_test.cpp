@@ -102,3 +102,9 @@ TEST_CASE("census: a member with another domain replicates, and its gates get no
   CHECK(roster.census()->border_to("A") == api_border::own_gates);
   CHECK(roster.census()->raft_peers == census_names{"n1"});
 }
+
+TEST_CASE("census: only a plain server id may stand in a subject") {
+  CHECK(observe::is_plain_server_id("NAb7"));
+  for (const char* id : {"", "*", ">", "a.b", "a b", "a\r\n"})
+    CHECK_FALSE(observe::is_plain_server_id(id));
+}
