@@ -4,6 +4,7 @@
 // Reads files: on the thread that starts or reloads the node.
 #pragma once
 
+#include <stop_token>
 #include <vector>
 
 #include "actors/ocsp/staple_watch.hpp"
@@ -12,7 +13,7 @@
 namespace troupe {
 
 /// Fills in `route_tls`, `gateway_tls` and `remote_gateway_tls` from the policy's options.
-result<void> add_link_certificates(node_policy& policy);
+result<void> add_link_certificates(node_policy& policy, const std::stop_token& node_stops);
 
 /// All contexts whose certificates `staple_watch` looks after. As in nats-server, those of leaf
 /// remotes are left to the hub's `ocsp_peer`.

@@ -151,7 +151,7 @@ result<node_policy_ptr> node::parts::make_policy(const config::server_options& o
     if (!tls) return tls.error();
     policy->leaf_tls = std::move(*tls);
   }
-  if (auto ok = add_link_certificates(*policy); !ok) return ok.error();
+  if (auto ok = add_link_certificates(*policy, stops.get_token()); !ok) return ok.error();
   auto staples = staple_watch::prepare(options, stapled_contexts(*policy), stops.get_token());
   if (stops.stop_requested()) return error{errc::unavailable, "the server is stopping"};
   if (!staples) return staples.error();

@@ -20,6 +20,16 @@ bool counts(const ocsp_answer& answer, const config::ocsp_peer_options& options,
   return now - answer.this_update - skew <= options.cache_ttl;
 }
 
+staple_ruling rule_on_staple(const ocsp_answer& answer, std::chrono::nanoseconds skew,
+                             wall_moment now) {
+  if (answer.status != ocsp_status::good) return staple_ruling::bad_status;
+  config::ocsp_peer_options window;
+  window.allowed_clockskew = skew;
+  if (counts(answer, window, now)) return staple_ruling::good;
+  return !answer.next_update && answer.this_update < now ? staple_ruling::needs_refresh
+                                                         : staple_ruling::not_current;
+}
+
 link_ruling rule_on(link_problem problem, std::string_view subject,
                     const config::ocsp_peer_options& options, bool was_revoked) {
   link_ruling out;

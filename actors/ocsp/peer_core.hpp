@@ -18,6 +18,13 @@ namespace troupe {
 /// Whether an answer is neither too old nor from the future; clocks may differ by allowed_clockskew.
 bool counts(const ocsp_answer& answer, const config::ocsp_peer_options& options, wall_moment now);
 
+/// `needs_refresh`: it is good, old, and has no NextUpdate. Its server renews such a staple only
+/// once a day, so the responder decides.
+enum class staple_ruling : uint8_t { good, bad_status, not_current, needs_refresh };
+/// For the peer of a route or a gateway.
+staple_ruling rule_on_staple(const ocsp_answer& answer, std::chrono::nanoseconds skew,
+                             wall_moment now);
+
 enum class link_problem : uint8_t { unreachable, unreadable, bad_delegate, not_current };
 
 struct link_ruling {

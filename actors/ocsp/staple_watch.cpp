@@ -12,12 +12,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include "actors/fetch/http_fetch.hpp"
 #include "actors/fetch/http_url.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/ocsp/responder_request.hpp"
 #include "actors/reactor/tls_authorities.hpp"
 #include "actors/reactor/tls_session.hpp"
-#include "protocol/base64.hpp"
 #include "protocol/time_text.hpp"
 
 namespace troupe {
@@ -200,35 +199,6 @@ result<ocsp_answer> staple_watch::accept(watched& w, std::string der) {
   return answer;
 }
 
-/// POST first, then GET, as the NATS server.
-result<std::string> staple_watch::question_to(const watched&, std::string url,
-                                              const std::string& question) {
-  if (url.ends_with('/')) url.pop_back();
-  auto get_text = [](const char* method, size_t size, unsigned status) {
-    return std::string("non-ok http status on ") + method + " request (reqlen="
-           + std::to_string(size) + "): " + std::to_string(status);
-  };
-  http_question post;
-  post.method = "POST";
-  post.url = url;
-  post.headers = {{"Content-Type", "application/ocsp-request"},
-                  {"Accept", "application/ocsp-response"}};
-  post.body = question;
-  post.max_body_bytes = max_ocsp_answer_bytes;
-  auto posted = http_fetch(post, stop_.get_token());
-  if (posted && posted->status <= 299) return std::move(posted->body);
-  const std::string encoded = base64_encode(question);
-  http_question get;
-  get.url = url + "/" + encoded;
-  get.max_body_bytes = max_ocsp_answer_bytes;
-  auto got = http_fetch(get, stop_.get_token());
-  if (got && got->status <= 299) return std::move(got->body);
-  return error{errc::unavailable,
-               (posted ? get_text("POST", question.size(), posted->status) : posted.error().context)
-                 + "\n"
-                 + (got ? get_text("GET", encoded.size(), got->status) : got.error().context)};
-}
-
 result<ocsp_answer> staple_watch::ask(watched& w) {
   auto question = ocsp_question(w.cert.get(), w.issuer.get());
   if (!question) return question.error();
@@ -236,7 +206,7 @@ result<ocsp_answer> staple_watch::ask(watched& w) {
   if (urls.empty()) return error{errc::unavailable, "no available ocsp servers"};
   std::string why;
   for (const std::string& url : urls) {
-    auto der = question_to(w, url, *question);
+    auto der = ask_ocsp_responder(url, *question, 30s, stop_.get_token());
     if (!der) {
       why = der.error().context;
       continue;

@@ -50,7 +50,6 @@ private:
   result<ocsp_answer> stored(watched& w);
   result<ocsp_answer> ask(watched& w);
   result<ocsp_answer> accept(watched& w, std::string der);
-  result<std::string> question_to(const watched& w, std::string url, const std::string& question);
   result<void> store(const watched& w, const std::string& der);
   void run();
   /// False: the node ends.

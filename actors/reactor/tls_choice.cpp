@@ -81,15 +81,14 @@ int on_certificate(SSL* ssl, void* arg) {
   const own_certificate& one = all.size() == 1 ? all[0] : choose(ssl, all);
   ERR_clear_error();
   if (all.size() > 1 && !show(ssl, one)) return 0;
-  // Without its answer a certificate that needs one is not shown at all; only a server can show answers.
+  // Without its answer a certificate that needs one is not shown at all; a dialer's is left to its peer.
   if (SSL_is_server(ssl) && one.staple->required() && !one.staple->has(std::chrono::system_clock::now())) return 0;
   return 1;
 }
 
 int on_status(SSL* ssl, void* arg) {
-  const own_certificate* one = shown_by(ssl, *static_cast<const certificate_list*>(arg));
-  if (!one || !one->staple->required()) return SSL_TLSEXT_ERR_NOACK;
-  const std::optional<std::string> der = one->staple->take(std::chrono::system_clock::now());
+  if (!SSL_is_server(ssl)) return accepts_server_staple(ssl) ? 1 : 0;
+  const std::optional<std::string> der = own_staple(ssl, *static_cast<const certificate_list*>(arg));
   if (!der) return SSL_TLSEXT_ERR_NOACK;
   void* copy = OPENSSL_memdup(der->data(), der->size());
   if (!copy) return SSL_TLSEXT_ERR_NOACK;
@@ -98,6 +97,12 @@ int on_status(SSL* ssl, void* arg) {
 }
 
 } // namespace
+
+std::optional<std::string> own_staple(SSL* ssl, const certificate_list& certificates) {
+  const own_certificate* one = shown_by(ssl, certificates);
+  if (!one || !one->staple->required()) return std::nullopt;
+  return one->staple->take(std::chrono::system_clock::now());
+}
 
 result<void> show_certificates(SSL_CTX* ctx, const certificate_list& certificates) {
   void* arg = const_cast<certificate_list*>(&certificates);

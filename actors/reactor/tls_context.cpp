@@ -218,13 +218,19 @@ tls_context::tls_context(const config::tls_options& options)
 
 tls_context::~tls_context() { SSL_CTX_free(ctx_); }
 
+bool tls_context::checks_staples() const {
+  const auto is_stapled = [](const own_certificate& one) { return one.staple->required(); };
+  return staple_check_ && std::ranges::any_of(certificates_, is_stapled);
+}
+
 bool tls_context::accepts_key(const std::string& spki_sha256) const {
   const auto& pins = options_.pinned_certs;
   return pins.empty() || std::find(pins.begin(), pins.end(), spki_sha256) != pins.end();
 }
 
 result<tls_context_ptr> make_tls_context(const config::tls_options& options, tls_purpose purpose,
-                                         std::shared_ptr<peer_verifier> verifier) {
+                                         std::shared_ptr<peer_verifier> verifier,
+                                         staple_check check) {
   std::shared_ptr<tls_context> out(new tls_context(options));
   choose_modes(out->ctx_);
   if (auto ok = choose_algorithms(out->ctx_, options); !ok) return ok.error();
@@ -242,6 +248,10 @@ result<tls_context_ptr> make_tls_context(const config::tls_options& options, tls
                        && options.ocsp_peer->verify;
   out->verifier_ = std::move(verifier);
   if (out->judges_peers_) judge_peers(out->ctx_, *out);
+  if (check) {
+    if (auto ok = prepare_staple_exchange(out->ctx_); !ok) return ok.error();
+    out->staple_check_ = std::move(check);
+  }
   return tls_context_ptr(std::move(out));
 }
 

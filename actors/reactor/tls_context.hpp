@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "actors/reactor/peer_verifier.hpp"
+#include "actors/reactor/staple_exchange.hpp"
 #include "actors/reactor/staple_slot.hpp"
 #include "actors/reactor/tls_files.hpp"
 #include "config/security_options.hpp"
@@ -73,6 +74,9 @@ public:
   /// Whether a handshake asks about the client's certificate (peer_verifier.hpp).
   bool judges_peers() const { return judges_peers_; }
   const std::shared_ptr<peer_verifier>& verifier() const { return verifier_; }
+  /// As in nats-server, a route or gateway checks its peer's staple if it has one itself.
+  bool checks_staples() const;
+  result<void> check_staple(const peer_staple& shown) const { return staple_check_(shown); }
   handshake_rate& rate() const { return rate_; }
   /// Connections that ended because a reload no longer allows their key: counted, for the log.
   void note_unpinned() const { unpinned_.fetch_add(1, std::memory_order_relaxed); }
@@ -80,13 +84,14 @@ public:
 
 private:
   friend result<std::shared_ptr<const tls_context>> make_tls_context(
-    const config::tls_options&, tls_purpose, std::shared_ptr<peer_verifier>);
+    const config::tls_options&, tls_purpose, std::shared_ptr<peer_verifier>, staple_check);
   explicit tls_context(const config::tls_options& options);
 
   config::tls_options options_;
   std::vector<own_certificate> certificates_;
   SSL_CTX* ctx_;
   std::shared_ptr<peer_verifier> verifier_;
+  staple_check staple_check_;
   bool judges_peers_ = false;
   std::once_flag authorities_read_;
   std::optional<std::chrono::sys_seconds> not_after_;
@@ -98,9 +103,10 @@ using tls_context_ptr = std::shared_ptr<const tls_context>;
 
 /// Reads the files that `options` names. A block without certificates is valid, as in the NATS
 /// server; its handshakes fail. `verifier`: who is asked about clients if the block says so; without
-/// one they are refused.
+/// one they are refused. `check`: for routes and gateways; it runs on the verifier's threads.
 result<tls_context_ptr> make_tls_context(const config::tls_options& options,
                                          tls_purpose purpose = tls_purpose::clients,
-                                         std::shared_ptr<peer_verifier> verifier = nullptr);
+                                         std::shared_ptr<peer_verifier> verifier = nullptr,
+                                         staple_check check = nullptr);
 
 } // namespace troupe

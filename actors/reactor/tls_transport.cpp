@@ -197,17 +197,20 @@ struct engine {
     if (names.empty()) SSL_set_accept_state(ssl);
     else expect_server(ssl, names, tls->options().insecure);
     if (tls->judges_peers()) keep_verdict_in(ssl, &verdict);
+    if (tls->checks_staples()) begin_staple_exchange(ssl, *tls, staples);
   }
   engine(const engine&) = delete;
   engine& operator=(const engine&) = delete;
   ~engine() { SSL_free(ssl); }
 
   /// Goes on with the handshake as far as `input.given` goes. Any thread.
-  void step() {
+  void step(bool may_wait = false) {
+    staples.may_wait = may_wait;
     ERR_clear_error();
     const int ok = SSL_do_handshake(ssl);
     outcome = ok == 1 ? SSL_ERROR_NONE : SSL_get_error(ssl, ok);
-    if (outcome == SSL_ERROR_SSL)
+    if (!staples.failure.empty()) failure = staples.failure;
+    else if (outcome == SSL_ERROR_SSL)
       failure = verdict && !verdict->good ? "client not OCSP valid"
                                           : handshake_problem(ssl, ERR_peek_error());
     ERR_clear_error();
@@ -220,6 +223,7 @@ struct engine {
   const std::vector<std::string> names;
   source input;
   SSL* ssl;
+  staple_exchange staples;
   // Of the last step:
   std::string output, failure;
   peer_verdict_ptr verdict;
@@ -267,9 +271,10 @@ public:
     step_due_ = false;
     at_work_ = true;
     engine_->taken.store(false, std::memory_order_relaxed);
-    // The client's certificate never comes with its first message.
-    const bool may_wait = engine_->tls->judges_peers() && !SSL_in_before(ssl_);
-    return {[e = engine_] { e->step(); }, may_wait ? engine_->tls->verifier() : nullptr};
+    const tls_context& context = *engine_->tls;
+    // The peer's certificate never comes in the first step.
+    const bool may_wait = (context.judges_peers() || context.checks_staples()) && !SSL_in_before(ssl_);
+    return {[e = engine_, may_wait] { e->step(may_wait); }, may_wait ? context.verifier() : nullptr};
   }
 
   peer_verdict_ptr take_peer_verdict() override {

@@ -39,6 +39,18 @@ TEST_CASE("peer: an answer counts within its times and the skew", "[ocsp]") {
   CHECK_FALSE(counts(answer(-11s, std::nullopt), o, noon));
 }
 
+TEST_CASE("peer: the staple of a route or a gateway is good and current", "[ocsp]") {
+  CHECK(rule_on_staple(answer(60s, 1h), 60s, noon) == staple_ruling::good);
+  CHECK(rule_on_staple(answer(61s, 1h), 60s, noon) == staple_ruling::not_current);
+  CHECK(rule_on_staple(answer(-1h, -60s), 60s, noon) == staple_ruling::good);
+  CHECK(rule_on_staple(answer(-1h, -61s), 60s, noon) == staple_ruling::not_current);
+  CHECK(rule_on_staple(answer(-1h, std::nullopt), 0s, noon) == staple_ruling::good);
+  CHECK(rule_on_staple(answer(-2h, std::nullopt), 0s, noon) == staple_ruling::needs_refresh);
+  CHECK(rule_on_staple(answer(1s, std::nullopt), 0s, noon) == staple_ruling::not_current);
+  for (const ocsp_status status : {ocsp_status::revoked, ocsp_status::unknown})
+    CHECK(rule_on_staple(answer(0s, 1h, status), 0s, noon) == staple_ruling::bad_status);
+}
+
 TEST_CASE("peer: options turn rulings round, and say so", "[ocsp]") {
   config::ocsp_peer_options o;
   CHECK(rule_on(ocsp_status::good, o).passes);

@@ -1,0 +1,23 @@
+"""Release 0.1.0 sends no OCSP staple when it dials, and still links with this build."""
+
+import unittest
+
+from release_case import NEW, OLD
+
+# isort: split
+from harness.staple_case import LinkStapleCase
+
+
+class Staples(LinkStapleCase):
+    def test_routes_in_each_direction(self) -> None:
+        for dialed, dialing in ((OLD, NEW), (NEW, OLD)):
+            seed = self.node(cluster=self.tls(), binary=dialed)
+            self.joined(seed, self.node([seed], cluster=self.tls(), binary=dialing))
+
+    def test_gateways(self) -> None:
+        west = self.member("west", gateway=self.tls(), binary=NEW)
+        self.joined(west, self.member("east", [west], gateway=self.tls(), binary=OLD))
+
+
+if __name__ == "__main__":
+    unittest.main()
