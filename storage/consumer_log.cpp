@@ -36,7 +36,11 @@ void consumer_job::offer(journal& shared) {
 
 result<void> consumer_job::sync() { return file_->sync(written_, sync_); }
 
-result<void> consumer_job::finish() { return file_->finish(written_, vouches_); }
+result<void> consumer_job::finish() {
+  if (auto done = file_->finish(written_, vouches_); !done) return done;
+  file_->record_extent(is_extent_due_ || vouches_);
+  return {};
+}
 
 result<void> consumer_job::run() {
   commit_lane lane;
@@ -49,20 +53,21 @@ result<void> consumer_job::run() {
 
 result<std::unique_ptr<consumer_log>> consumer_log::open(file_system& files,
                                                          const std::string& directory,
-                                                         stream_seq last, data_key_ptr key) {
-  return load(files, directory, last, std::move(key));
+                                                         stream_seq last, data_key_ptr key,
+                                                         extent_rule rule) {
+  return load(files, directory, last, std::move(key), rule);
 }
 
 result<std::unique_ptr<consumer_log>>
 consumer_log::open_replicated(file_system& files, const std::string& directory, data_key_ptr key) {
-  return load(files, directory, std::nullopt, std::move(key));
+  return load(files, directory, std::nullopt, std::move(key), extent_rule::none);
 }
 
 result<std::unique_ptr<consumer_log>> consumer_log::load(file_system& files,
                                                          const std::string& directory,
                                                          std::optional<stream_seq> last,
-                                                         data_key_ptr key) {
-  auto opened = consumer_file::open(files, directory, last, std::move(key));
+                                                         data_key_ptr key, extent_rule rule) {
+  auto opened = consumer_file::open(files, directory, last, std::move(key), rule);
   if (!opened) return opened.error();
   std::unique_ptr<consumer_log> log{new consumer_log};
   log->file_ = std::move(opened->file);
@@ -91,6 +96,7 @@ consumer_number consumer_log::create(std::string_view name, std::string_view con
     last_ = consumer_number{static_cast<uint32_t>(last_) + 1};
   while (last_ == consumer_number{} || changes_.knows(last_)); // the numbers have wrapped
   changes_.create(last_, name, config, created);
+  record_extent();
   return last_;
 }
 
@@ -136,6 +142,7 @@ std::shared_ptr<consumer_job> consumer_log::take_job(stream_store::durability wh
   job->file_ = file_;
   job->record_ = std::move(record);
   job->sync_ = sync;
+  job->is_extent_due_ = sync && std::exchange(is_extent_due_, false);
   job->number_ = ++jobs_;
   unsynced_ = !sync;
   return job;

@@ -57,7 +57,7 @@ private:
   std::shared_ptr<consumer_file> file_;
   std::string record_;
   uint64_t number_ = 0;
-  bool sync_ = false, has_changes_ = false, vouches_ = false;
+  bool sync_ = false, has_changes_ = false, vouches_ = false, is_extent_due_ = false;
   consumer_file::shrinking shrinks_ = consumer_file::shrinking::none;
   consumer_file::written written_;
 };
@@ -71,9 +71,12 @@ public:
   ///
   /// Damage is no error but a note; consumers that it hit start again behind their ack floor.
   /// `unsupported`: a newer release wrote the file; the text names file and format. `key` is
-  /// stream_meta::key. A file with marks is rewritten without them.
-  static result<std::unique_ptr<consumer_log>>
-  open(file_system& files, const std::string& directory, stream_seq last, data_key_ptr key = {});
+  /// stream_meta::key. A file with marks is rewritten without them. With a `rule`, a file that is
+  /// missing or ends before its extent is damaged.
+  static result<std::unique_ptr<consumer_log>> open(file_system& files,
+                                                    const std::string& directory, stream_seq last,
+                                                    data_key_ptr key = {},
+                                                    extent_rule rule = extent_rule::none);
   /// The same for a replicated stream. It forgets no delivery, and a damaged file loses its mark.
   /// Jobs have only what went through enter() or install().
   static result<std::unique_ptr<consumer_log>>
@@ -125,6 +128,8 @@ public:
   void shrink(bool is_stream_empty);
   /// The next job is the last: it marks all changes as durable, so that no damage goes unnoticed.
   void vouch() { vouches_ = true; }
+  /// As stream_store::record_extent(). A new consumer and a job that vouches imply it.
+  void record_extent() { is_extent_due_ = true; }
 
   // Replication: for replica/replica_files.hpp, after open_replicated().
 
@@ -147,7 +152,7 @@ private:
   static result<std::unique_ptr<consumer_log>> load(file_system& files,
                                                     const std::string& directory,
                                                     std::optional<stream_seq> last,
-                                                    data_key_ptr key);
+                                                    data_key_ptr key, extent_rule rule);
   void know(const stored_consumer& consumer);
   void add_entered(raft::log_position at, std::string_view changes);
 
@@ -162,7 +167,7 @@ private:
   consumer_number last_{};
   uint64_t jobs_ = 0;
   bool unsynced_ = false; // an earlier job left something to do
-  bool may_shrink_ = false, vouches_ = false;
+  bool may_shrink_ = false, vouches_ = false, is_extent_due_ = false;
   consumer_file::shrinking shrinks_ = consumer_file::shrinking::none;
 };
 

@@ -41,8 +41,9 @@ store_options completed(store_options options) {
 } // namespace
 
 stream_store::stream_store(file_system& files, store_options options)
-    : files_(std::make_shared<stream_files>(
-        stream_files{&files, options.directory, options.key, options.on_lost, options.synced})),
+    : files_(std::make_shared<stream_files>(stream_files{&files, options.directory, options.key,
+                                                         options.on_lost, options.synced,
+                                                         options.on_read_failure})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() {
@@ -52,16 +53,47 @@ stream_store::~stream_store() {
 
 result<std::unique_ptr<stream_store>> stream_store::open(file_system& files, store_options options,
                                                          const message_visitor& known) {
+  stream_marks extent;
+  if (options.extent != extent_rule::none) {
+    const auto stored = read_extent(files, options.directory);
+    if (!stored) return stored.error();
+    extent = stored->messages;
+  }
+  if (options.extent == extent_rule::skip) options.synced = extent.next - 1;
   std::unique_ptr<stream_store> store{new stream_store{files, std::move(options)}};
-  if (auto done = store->recover(known); !done) return done.error();
+  if (auto done = store->recover(known, extent); !done) return done.error();
   return store;
 }
 
-result<void> stream_store::recover(const message_visitor& known) {
+void stream_store::check_extent(const stream_marks& extent) {
+  const stream_marks& found = index_.marks;
+  const bool is_short = found.next < extent.next, lacks_removals = found.live < extent.live;
+  if (is_short || lacks_removals)
+    recovery_.notes.push_back(options_.directory
+                              + ": the newest segment is missing or was cut short. The stream had "
+                                "reached sequence "
+                              + std::to_string(value(extent.next) - 1) + ", its files end at "
+                              + std::to_string(value(found.next) - 1)
+                              + ", and removed messages may return");
+  if (is_short) {
+    const stream_seq first = std::max(found.next, extent.live);
+    recovery_.lost.push_back({first, extent.next - first});
+    join_ranges(recovery_.lost);
+  }
+  // The entry has to stay until the skip is durable. A new stream has nothing durable yet.
+  if (is_short ? options_.extent == extent_rule::skip : index_.segments.empty()) return;
+  if (found.next != extent.next || recovery_.live != extent.live)
+    write_extent(*files_->system, options_.directory,
+                 stream_marks{found.next, recovery_.live, found.last_time});
+}
+
+result<void> stream_store::recover(const message_visitor& known, const stream_marks& extent) {
   index_.marks.next = index_.marks.live = options_.first;
   auto report = recover_stream(*files_, options_.mode, index_, known);
   if (!report) return report.error();
   recovery_ = std::move(*report);
+  const bool keeps_extent = options_.extent != extent_rule::none;
+  if (keeps_extent) check_extent(extent);
   if (options_.on_lost) std::ranges::for_each(recovery_.lost, options_.on_lost);
   if (options_.kind == medium::disk && (known.visit || options_.mode == open_mode::inspect)) {
     const int64_t since = known.visit ? known.earliest(index_.marks.last_time) : INT64_MAX;
@@ -69,11 +101,13 @@ result<void> stream_store::recover(const message_visitor& known) {
   }
   writer_.emplace(files_,
                   writer_options{options_.stream_id, options_.segment_bytes, options_.recent_bytes,
-                                 options_.random, options_.kind},
+                                 options_.random, options_.kind, keeps_extent},
                   index_, ids_);
   writer_->set_mark(recovery_.mark, recovery_.is_mark_in_last_segment);
   if (recovery_.needs_new_segment) writer_->begin_segment();
   if (!recovery_.is_vouched) writer_->vouch();
+  if (options_.extent == extent_rule::skip && index_.marks.next < extent.next)
+    skip(extent.next - index_.marks.next, std::max(extent.last_time, index_.marks.last_time));
   reader_.emplace(*files_, index_, *writer_);
   if (index_.messages() == 0) return {};
   std::string buffer;
@@ -85,6 +119,18 @@ result<void> stream_store::recover(const message_visitor& known) {
   }
   rest();
   return {};
+}
+
+std::function<result<void>()> stream_store::prefetch(stream_seq sequence) const {
+  return [where = place_of(sequence), files = files_]() -> result<void> {
+    std::string buffer;
+    const auto message = where ? where->read(buffer, wait_mode::prefetch) : where.error();
+    if (message) return {};
+    const error& why = message.error();
+    if (why.code == errc::not_found || why.code == errc::malformed) return {};
+    if (files->on_read_failure) files->on_read_failure(why);
+    return why;
+  };
 }
 
 // Appending.

@@ -27,6 +27,7 @@
 #include "protocol/raft/ids.hpp"
 #include "protocol/result.hpp"
 #include "storage/compaction.hpp"
+#include "storage/extent_file.hpp"
 #include "storage/files/file_system.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/message.hpp"
@@ -57,6 +58,9 @@ struct store_options {
   std::function<void(sequence_range)> on_lost{};
   /// The files were synced with this message. Damage before its job is no torn write.
   stream_seq synced{};
+  extent_rule extent = extent_rule::none;
+  /// Told of each message that the disk does not give, on any thread.
+  std::function<void(const error&)> on_read_failure{};
 };
 
 struct store_state {
@@ -217,6 +221,9 @@ public:
   /// Reads on this thread without waiting. The views live until the next call to the store. Errors
   /// as place::read() and place_of().
   result<message_view> read(stream_seq sequence) const;
+  /// Work for another thread, after which read() finds the message in memory. It fails only if the
+  /// disk does, not for a removed or damaged message. May outlive the store.
+  std::function<result<void>()> prefetch(stream_seq sequence) const;
 
   // Writing.
 
@@ -234,6 +241,9 @@ public:
   /// Call it after a second without use: lets go of memory and files, and has the next job note
   /// that the last one is durable, so that damage to it is told from a torn write.
   void rest();
+  /// The next job that syncs brings the file `extent` up to date. Without this call only the first
+  /// messages of each segment do that.
+  void record_extent() { writer_->record_extent(); }
 
   // Replication: for replica/replica_files.hpp.
 
@@ -277,7 +287,8 @@ private:
 
   stream_store(file_system& files, store_options options);
 
-  result<void> recover(const message_visitor& known);
+  result<void> recover(const message_visitor& known, const stream_marks& extent);
+  void check_extent(const stream_marks& extent);
   removed remove_known(stream_seq sequence, std::string_view subject, bool erase);
   removed remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase);
   void erase_slot(segment& in, size_t slot);

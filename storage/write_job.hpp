@@ -20,6 +20,7 @@
 
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
+#include "storage/extent_file.hpp"
 #include "storage/files/file_system.hpp"
 #include "storage/files/shared_file.hpp"
 #include "storage/ids/id_files.hpp"
@@ -90,6 +91,7 @@ private:
   std::vector<std::string> removals_;
   std::shared_ptr<id_files> id_files_; // null while the stream has none
   std::optional<id_save> saved_ids_;
+  std::optional<stream_marks> extent_;
   uint64_t number_ = 0;
   stream_seq last_{};
   size_t bytes_ = 0;

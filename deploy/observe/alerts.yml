@@ -185,6 +185,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Another server of the JetStream cluster is out of reach"
           runbook_url: docs/troubleshooting.md#jetstream_peer_down
+      - alert: TroupeReadFailed
+        expr: troupe_problems{kind="read_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream cannot read messages from the disk"
+          runbook_url: docs/troubleshooting.md#read_failed
       - alert: TroupeIdsLost
         expr: troupe_problems{kind="ids_lost"} > 0
         for: 0m

@@ -74,6 +74,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"jetstream_peer_down", "warning", "",
      "Start that server again under its name, with its store or an empty one. Stop no other server "
      "before it is healthy."},
+    {"read_failed", "warning", "reads",
+     "Check the disk, the stream's files and the limit of open files. Consumers go on by "
+     "themselves once the message can be read."},
     {"ids_lost", "warning", "reports",
      "Check the disk and its free space. For one duplicate window the stream may store a repeated "
      "publish again."},

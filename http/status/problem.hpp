@@ -38,6 +38,7 @@ enum class problem_kind : uint8_t {
   foreign_jetstream,
   clock_skew,
   jetstream_peer_down,
+  read_failed,
   ids_lost,
   replica_damaged,
   replica_repaired,

@@ -105,13 +105,31 @@ std::shared_ptr<consumer_file::life> consumer_file::new_life() const {
 // Opening.
 
 result<consumer_file::opened> consumer_file::open(file_system& files, const std::string& directory,
-                                                  std::optional<stream_seq> last,
-                                                  data_key_ptr key) {
+                                                  std::optional<stream_seq> last, data_key_ptr key,
+                                                  extent_rule rule) {
   opened into;
   into.file.reset(new consumer_file{files, directory});
   into.file->key_ = std::move(key);
+  if (rule != extent_rule::none) {
+    const auto known = read_extent(files, directory);
+    if (!known) return known.error();
+    into.file->extent_ = known->consumers;
+  }
   if (auto done = into.file->recover(into, last); !done) return done.error();
+  into.file->record_extent(true);
   return into;
+}
+
+/// The stream opens even if the disk has no room for the copy: an empty one is a report too.
+void consumer_file::report_shortfall(opened& into, const std::string& log,
+                                     const std::string& what) {
+  into.notes.push_back(path_ + ": " + what);
+  const std::string copy = path_ + ".damaged";
+  if (!files_.open(copy) && !replace_file(files_, copy, log) && !replace_file(files_, copy, {})) {
+    extent_.reset(); // the entry stays for the next start
+    return;
+  }
+  write_extent(files_, directory_, extent_.emplace());
 }
 
 result<void> consumer_file::recover(opened& into, std::optional<stream_seq> last) {
@@ -119,6 +137,8 @@ result<void> consumer_file::recover(opened& into, std::optional<stream_seq> last
   const auto log = read_file(files_, path_);
   if (!log) {
     if (log.error().code != errc::not_found) return log.error();
+    if (extent_ && extent_->durable > 0)
+      report_shortfall(into, {}, "the file is missing: its consumers are lost");
     waiting_ = encode_snapshot({}, now_->salt, key_.get());
     now_->limit = limit_after(waiting_.size());
     return {};
@@ -134,6 +154,11 @@ result<void> consumer_file::recover(opened& into, std::optional<stream_seq> last
   bool is_changed = replay.is_damaged();
   if (is_changed)
     if (auto done = replace_file(files_, path_ + ".damaged", *log); !done) return done;
+  if (!is_changed && extent_ && extent_->salt == replay.header().salt
+      && replay.end() < extent_->durable)
+    report_shortfall(into, *log,
+                     "only " + std::to_string(replay.end()) + " of "
+                         + std::to_string(extent_->durable) + " bytes are left: changes are lost");
   // A damaged file lacks changes of entries before its mark, so it loses the mark.
   if (!last && !is_changed) into.mark = replay.mark();
   is_changed |= into.mark != replay.mark();
@@ -286,6 +311,13 @@ result<void> consumer_file::finish(const written& what, bool vouches) {
   if (auto done = files_.rename(path_ + ".new", path_); !done) return done;
   what.in->named = true;
   return files_.sync_directory(directory_);
+}
+
+void consumer_file::record_extent(bool is_due) {
+  if (!extent_ || !now_->named) return;
+  if (extent_->salt == now_->salt && (!is_due || now_->durable <= extent_->durable)) return;
+  extent_ = log_extent{now_->salt, now_->durable};
+  write_extent(files_, directory_, *extent_);
 }
 
 } // namespace troupe::storage

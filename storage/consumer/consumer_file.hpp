@@ -20,6 +20,7 @@
 #include "protocol/result.hpp"
 #include "storage/consumer_state.hpp"
 #include "storage/data_key.hpp"
+#include "storage/extent_file.hpp"
 #include "storage/files/file_system.hpp"
 #include "storage/files/shared_file.hpp"
 
@@ -44,7 +45,7 @@ public:
   /// As consumer_log::open(). What is damaged is copied to consumers.log.damaged, then replaced.
   /// A replicated stream has no `last`.
   static result<opened> open(file_system& files, const std::string& directory,
-                             std::optional<stream_seq> last, data_key_ptr key);
+                             std::optional<stream_seq> last, data_key_ptr key, extent_rule rule);
 
   /// One life of the file, from a snapshot to the next.
   struct life : shared_file {
@@ -69,6 +70,8 @@ public:
   /// Gives a new file its name. `vouches`: appends an empty record if the last one is durable and
   /// none says so, since damage to that one would pass for a torn write.
   result<void> finish(const written& what, bool vouches = false);
+  /// After finish(): brings the file `extent` up to date if that is due, or names an earlier life.
+  void record_extent(bool is_due);
   /// After the last job.
   void close() { now_->close(); }
 
@@ -78,6 +81,7 @@ private:
   std::shared_ptr<life> new_life() const;
   result<void> recover(opened& into, std::optional<stream_seq> last);
   result<void> replace(const opened& content);
+  void report_shortfall(opened& into, const std::string& log, const std::string& what);
   result<std::string> snapshot_of_content(uint32_t salt);
   bool wants_snapshot(shrinking shrinks) const;
   result<void> write_snapshot();
@@ -89,7 +93,8 @@ private:
   std::string path_;
   data_key_ptr key_;
   std::shared_ptr<life> now_;
-  std::string waiting_; // records that are not in the file, as they will stand there
+  std::optional<log_extent> extent_; // as last read or written; nothing: it keeps none
+  std::string waiting_;              // records that are not in the file, as they will stand there
 };
 
 } // namespace troupe::storage

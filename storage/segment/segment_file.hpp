@@ -22,8 +22,9 @@ struct stream_files {
   file_system* system = nullptr;
   std::string directory;
   data_key_ptr key;
-  std::function<void(sequence_range)> on_lost{}; // these two as in store_options
+  std::function<void(sequence_range)> on_lost{}; // these three as in store_options
   stream_seq synced{};
+  std::function<void(const error&)> on_read_failure{};
 
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";

@@ -70,7 +70,10 @@ result<message_view> stream_reader::read(stream_seq sequence) {
     return read_message({near->data->data.get() + (offset - near->offset), size}, sequence, key,
                         buffer_);
   const auto bytes = fetch(*at.in, offset, size);
-  if (!bytes && bytes.error().code != errc::unavailable) index_.suspect(*at.in);
+  if (!bytes && bytes.error().code != errc::unavailable) {
+    index_.suspect(*at.in);
+    if (files_.on_read_failure) files_.on_read_failure(bytes.error());
+  }
   if (!bytes) return bytes.error();
   auto message = read_message(*bytes, sequence, key, buffer_);
   if (!message) index_.suspect(*at.in);

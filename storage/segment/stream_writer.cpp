@@ -33,7 +33,8 @@ std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
 
 stream_writer::stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
                              message_index& index, stream_ids& ids)
-    : files_(std::move(files)), options_(std::move(options)), index_(index), ids_(ids) {
+    : files_(std::move(files)), options_(std::move(options)), index_(index), ids_(ids),
+      extent_(index.marks) {
   if (index_.segments.empty()) begin_segment();
   else told_ = index_.marks;
 }
@@ -293,11 +294,13 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   job->saved_ids_ = std::move(saved_ids);
   if (ids_.has_files()) job->id_files_ = ids_.files();
   if (sync || job->saved_ids_ || !job->removals_.empty() || !job->erases_.empty()
-      || !creating_.empty())
+      || !creating_.empty()) {
     add_syncs(*job, ends);
+    add_extent(*job);
+  }
   drop_removed_files();
   if (job->writes_.empty() && job->syncs_.empty() && job->removals_.empty() && job->renames_.empty()
-      && !job->saved_ids_)
+      && !job->saved_ids_ && !job->extent_)
     return nullptr;
 
   job->files_ = files_;
@@ -386,6 +389,13 @@ void stream_writer::add_syncs(write_job& job, open_job& ends) {
     if (in->file) job.syncs_.push_back(in->file);
   }
   job.sync_directory_ = !std::exchange(creating_, {}).empty();
+}
+
+void stream_writer::add_extent(write_job& job) {
+  const stream_marks& now = index_.marks;
+  if (!options_.keeps_extent || (now.next == extent_.next && now.live == extent_.live)) return;
+  if (std::exchange(is_extent_due_, false) || extent_.next <= active().index.first())
+    job.extent_ = extent_ = now;
 }
 
 void stream_writer::committed(write_job& job) {

@@ -32,6 +32,7 @@ struct writer_options {
   size_t recent_bytes = 0;
   std::function<uint64_t()> random;
   medium kind = medium::disk;
+  bool keeps_extent = false;
 };
 
 class stream_writer {
@@ -63,6 +64,7 @@ public:
   void rest();
   /// The next job notes how far the stream is durable.
   void vouch() { cover_ = true; }
+  void record_extent() { is_extent_due_ = true; }
 
   /// The next job ends with the mark and the stream's last time, unless the last segment has them
   /// already. So does each job that begins a segment: older segments may go.
@@ -135,6 +137,8 @@ private:
                                  const std::shared_ptr<segment>& in);
   void add_syncs(write_job& job, open_job& ends);
   void add_removals(write_job& job);
+  /// For a job that leaves nothing unsynced.
+  void add_extent(write_job& job);
   /// Behind the last segment that the next job deletes or replaces; 0 if there is none.
   stream_seq vanishing_end() const;
   void drop_removed_files();
@@ -163,6 +167,9 @@ private:
   unsigned small_syncs_ = 0; // jobs in a row
   uint64_t slack_ = UINT64_MAX;
   mutable std::optional<uint64_t> closed_bytes_; // of all segments but the last
+
+  stream_marks extent_; // as the last job with one has it
+  bool is_extent_due_ = false;
 
   raft::log_position mark_; // none in a stream that was never replicated
   bool has_mark_ = false;   // the last segment

@@ -158,6 +158,7 @@ result<void> open_inspected(dry_run_file_system& files, inspected_stream& stream
   options.directory = stream.directory;
   options.key = stream.meta.key;
   options.mode = open_mode::inspect;
+  if (stream.meta.group == 0) options.extent = extent_rule::skip;
   auto store = stream_store::open(files, options);
   if (!store) return store.error();
   stream.store = std::move(*store);
@@ -172,7 +173,7 @@ result<void> read_inspected_consumers(dry_run_file_system& files, inspected_stre
   auto log = stream.meta.group != 0
                  ? consumer_log::open_replicated(files, stream.directory, stream.meta.key)
                  : consumer_log::open(files, stream.directory, stream.store->totals().last,
-                                      stream.meta.key);
+                                      stream.meta.key, extent_rule::skip);
   if (!log) return log.error();
   stream.damage.insert(stream.damage.end(), (*log)->notes().begin(), (*log)->notes().end());
   stream.consumers = (*log)->take_consumers();

@@ -22,6 +22,7 @@ store_options small_segments() {
   store_options options;
   options.directory = "s";
   options.segment_bytes = 4096;
+  options.extent = extent_rule::skip;
   // Copies of the function share the counter, or a copy could get the salt of its original.
   options.random = [n = std::make_shared<uint64_t>()] { return ++*n * 0x9e3779b97f4a7c15; };
   return options;
@@ -32,6 +33,7 @@ bool commit_some(stream_driver& driver, std::vector<stream_model>& possible) {
   std::vector<std::shared_ptr<write_job>> jobs;
   std::vector<stream_model> states; // after each job
   for (uint64_t n = 1 + driver.pick(3); n > 0; --n) {
+    if (n != 2) driver.store->record_extent();
     if (auto job = driver.store->take_job()) {
       jobs.push_back(std::move(job));
       states.push_back(driver.model);

@@ -1,8 +1,10 @@
 """Lost messages and streams that are not served as problems, and the times of syncs and turns."""
 
 import errno
+import os
 import pathlib
 import shutil
+import subprocess
 import tempfile
 import time
 import unittest
@@ -12,6 +14,7 @@ from harness.client import pub
 from harness.jetstream import Asker
 from harness.openmetrics import parse
 from harness.status_case import StatusCase, metric, problems
+from harness.stored import add_consumer, store_tool
 
 FAULTS = pathlib.Path(server_binary()).parent / "test" / "disk_faults.so"
 
@@ -141,6 +144,76 @@ class Consumers(StoreCase):
         server.wait_log("has dropped 2 acks at its end")
         self.assertEqual(self.problem(server, "acks_dropped")["consumer"], "billing")
         self.assertEqual(metric(server, "troupe_jetstream_acks_dropped"), 2)
+
+
+class MissingEnds(StoreCase):
+    def check_loss_from(self, first: int) -> Server:
+        done = store_tool("check", str(self.store))
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"messages {first} to 20 are lost", done.stderr)
+        server = self.boot()
+        server.wait_log("the newest segment is missing or was cut short")
+        self.assertIn(f"(sequence {first}-20)", self.problem(server, "messages_lost")["reason"])
+        a = Asker(self, server)
+        state = a.api("STREAM.INFO.S")["state"]
+        self.assertEqual((state["messages"], state["lost"]["msgs"]), (first - 1, list(range(first, 21))))
+        self.assertEqual(a.publish("S", "next")["seq"], 21)
+        return server
+
+    def test_a_segment_that_was_cut_short(self) -> None:
+        segment = self.store_orders() / "1.seg"
+        os.truncate(segment, segment.read_bytes().index(b"order 015"))
+        self.check_loss_from(15)
+
+    def test_a_consumer_log_that_was_cut_short(self) -> None:
+        log = self.store_orders() / "consumers.log"
+        server = self.boot()
+        a = Asker(self, server)
+        for name in "billing", "shipping":
+            add_consumer(a, "S", name)
+        server.kill()
+        os.truncate(log, log.read_bytes().index(b"shipping"))
+        shutil.rmtree(self.store / "troupe" / "journal", ignore_errors=True)  # it could put the bytes back
+        server = self.boot()
+        self.assertEqual(self.problem(server, "consumers_damaged")["stream"], "S")
+        self.assertEqual(Asker(self, server).api("CONSUMER.NAMES.S")["consumers"], ["billing"])
+
+    def test_deleted_files_of_a_stored_directory(self) -> None:
+        """The archive is never written again. It has the stream of `store_orders`, and one consumer."""
+        subprocess.run(["tar", "-xzf", pathlib.Path(__file__).parent / "golden/stores/extent-1.tar.gz", "-C", self.store], check=True)
+        self.assertEqual(store_tool("check", str(self.store)).returncode, 0)
+        (folder,) = (self.store / "troupe" / "streams").iterdir()
+        for name in "1.seg", "consumers.log":
+            (folder / name).unlink()
+        server = self.check_loss_from(1)
+        self.problem(server, "consumers_damaged")
+        server.stop()
+        for name in "lost", "consumers.log.damaged":
+            (folder / name).unlink()
+        self.assertEqual(store_tool("check", str(self.store)).returncode, 0)
+        self.assert_sound(self.boot())
+
+
+class FailedReads(StoreCase):
+    @unittest.skipUnless(FAULTS.exists(), "no test/disk_faults.so beside the server")
+    def test_a_failed_read_is_a_problem_and_no_loss(self) -> None:
+        self.store_orders()
+        # A reactor meets the error itself, or leaves the read to a thread that does.
+        for faults in {"preadv2": errno.EIO}, {"preadv2": errno.EAGAIN, "preadv": errno.EIO}:
+            (self.store / "preadv2").write_text(str(errno.EAGAIN))  # keeps the message out of the stream's buffers
+            server = self.boot(env={"LD_PRELOAD": str(FAULTS), "TROUPE_DISK_FAULTS": str(self.store)})
+            a = Asker(self, server)
+            self.assertEqual(a.publish("S", "the stream is open")["stream"], "S")
+            self.assertEqual(problems(server, "read_failed"), [])
+            for call, number in faults.items():
+                (self.store / "fault").write_text(str(number))
+                (self.store / "fault").rename(self.store / call)
+            a.c.send(pub("$JS.API.STREAM.MSG.GET.S", '{"seq": 8}', "nobody"))
+            found = self.problem(server, "read_failed")
+            self.assertEqual((found["account"], found["stream"]), ("$G", "S"))
+            self.assertIn("1.seg", found["reason"])
+            self.assertEqual(problems(server, "messages_lost"), [])
+            server.kill()
 
 
 class UnservedStreams(StoreCase):

@@ -9,6 +9,8 @@ namespace {
 
 constexpr std::chrono::milliseconds log_delay{20}, gathered_log_delay{50};
 constexpr std::chrono::seconds background_sync{1}, rest_after{1}, retry_full_after{1};
+/// A write of the extent takes three system calls, which a busy stream should not pay for each job.
+constexpr std::chrono::seconds extent_interval{1};
 constexpr std::chrono::hours longest_sync_interval{24};
 
 /// True once, when the time has come.
@@ -55,6 +57,11 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
   const bool syncs_messages = syncs || is_durable,
              syncs_log = syncs || retries || (is_durable && is_awaited);
   if (rests) store_.rest();
+  if (syncs || rests || now >= extent_at_) {
+    extent_at_ = now + extent_interval;
+    store_.record_extent();
+    if (log_ != nullptr) log_->record_extent();
+  }
   commit_unit unit;
   unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
   if (unit.messages) taken_bytes_ += unit.messages->bytes();

@@ -73,6 +73,7 @@ private:
   void release(held_answers answers);
 
   storage::stream_store& store_;
+  nanos extent_at_ = nanos::min(); // needs no timer: a rest or a sync follows each job
   storage::consumer_log* log_;
   policy policy_;
   answers_by_job after_messages_, after_consumers_;

@@ -11,6 +11,7 @@
 #include "actors/jetstream/replica/stream_replica.hpp"
 #include "actors/jetstream/report/stream_tally.hpp"
 #include "actors/jetstream/stream/single_role.hpp"
+#include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/store_lineage.hpp"
@@ -27,6 +28,17 @@ result<void> with_reserve(node_storage& node,
   if (!storage::is_no_space(done)) return done;
   node.commits->on_no_space();
   return change(*node.directory);
+}
+
+std::function<void(const error&)> read_failure_listener(const storage::stream_meta& meta) {
+  return [account = meta.account, name = meta.name](const error& why) {
+    observe::incident event;
+    event.kind = observe::incident_kind::read_failed;
+    event.account = account;
+    event.reason = event.stream = name;
+    event.detail = why.context;
+    observe::record_incident(std::move(event));
+  };
 }
 
 template <class Role>
@@ -184,6 +196,7 @@ result<stream_place> place_of(const node_storage& node, const storage::stream_me
     if (out.store.segment_bytes == 0) out.store.segment_bytes = node.setup.file_segment_bytes;
     out.store.directory = node.directory->directory_of(meta.id);
     out.store.on_lost = node.watch->listener(meta, out.store.directory);
+    out.store.on_read_failure = read_failure_listener(meta);
     return out;
   }
   out.files = memory ? std::move(memory) : std::make_shared<storage::memory_file_system>();

@@ -59,8 +59,8 @@ result<group_files> group_files::open(storage::file_system& files,
     log::warn("JetStream: {}", note);
   // This forgets the deliveries of messages that a crash has taken.
   if (!has_group) {
-    const auto plain = storage::consumer_log::open(files, options.directory,
-                                                   opened->store->totals().last, options.key);
+    const auto plain = storage::consumer_log::open(
+        files, options.directory, opened->store->totals().last, options.key, options.extent);
     if (!plain) return plain.error();
     report_consumer_damage(**plain, options);
   }

@@ -3,6 +3,7 @@
 
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/group_files.hpp"
+#include "actors/jetstream/stream/stream_files.hpp"
 #include "actors/observe/logger.hpp"
 
 namespace troupe::jetstream {
@@ -49,8 +50,10 @@ result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& me
   if (!place) return place.error();
   carried.files = place->files;
   const raft::group_id old{meta.group};
-  auto files = group_files::open(*place->files, place->store, old != raft::group_id{},
-                                 config->duplicate_window);
+  storage::store_options options = place->store;
+  options.extent = extent_rule_of(*config, options.kind, old != raft::group_id{});
+  auto files =
+      group_files::open(*place->files, options, old != raft::group_id{}, config->duplicate_window);
   if (!files) return files.error();
   if (old != raft::group_id{}) {
     if (meta.id != 0 && value(old) != meta.id && files->lacks_beginning(cluster.log->load(old)))

@@ -9,12 +9,24 @@
 
 namespace troupe::jetstream {
 
+storage::extent_rule extent_rule_of(const stream_config& config, storage::medium kind,
+                                    bool is_replica) {
+  if (is_replica || kind != storage::medium::disk) return storage::extent_rule::none;
+  return config.mirror ? storage::extent_rule::report : storage::extent_rule::skip;
+}
+
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
                                        const stream_config& config, std::string_view label,
                                        bool is_replica) {
   storage::store_options of_store = options;
   if (is_replica) of_store.on_lost = nullptr; // a peer may have them
+  const storage::extent_rule rule = extent_rule_of(config, options.kind, is_replica);
+  of_store.extent = rule;
+  // A repair may replace a replica's files by shorter ones.
+  if (const std::string stale = storage::extent_path(options.directory);
+      is_replica && files.open(stale))
+    (void)files.remove(stale);
   const auto [trust, now] = cluster_clock::of_process().read();
   auto messages = open_store(files, std::move(of_store), config.duplicate_window, now, trust);
   if (!messages) return messages.error();
@@ -30,7 +42,7 @@ result<stream_files> open_stream_files(storage::file_system& files,
   auto consumers =
       is_replica ? storage::consumer_log::open_replicated(files, options.directory, options.key)
                  : storage::consumer_log::open(files, options.directory,
-                                               messages->store->state().last, options.key);
+                                               messages->store->state().last, options.key, rule);
   if (!consumers) return consumers.error();
   for (const std::string& note : (*consumers)->notes())
     log::warn("{}: {}", label, note);

@@ -18,6 +18,9 @@ struct stream_files {
   storage::hole_kind hole = storage::hole_kind::none; // of a replica, as its folder notes
 };
 
+storage::extent_rule extent_rule_of(const stream_config& config, storage::medium kind,
+                                    bool is_replica);
+
 /// Logs the damage that it finds, under `label`. Waits for the disk.
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,

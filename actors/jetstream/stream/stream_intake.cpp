@@ -110,10 +110,7 @@ blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) 
 
 blocking_work stream_intake::load(stream_seq missing) {
   if (missing == stream_seq{}) return core_.zones().take_work();
-  return [where = core_.store().place_of(missing)] {
-    std::string buffer;
-    if (where) static_cast<void>(where->read(buffer, storage::wait_mode::prefetch));
-  };
+  return [fetch = core_.store().prefetch(missing)] { static_cast<void>(fetch()); };
 }
 
 } // namespace troupe::jetstream

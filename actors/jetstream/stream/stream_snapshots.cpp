@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/fetch/wait_pool.hpp"
+#include "actors/jetstream/stream/due_work.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -60,6 +61,10 @@ snapshot_piece stream_snapshots::read(const read_snapshot& order) {
     if (auto batch = messages.batch_from(order.from)) out.batch = std::move(*batch);
     else out.failure = batch.error();
   }
+  if (out.failure && out.failure->code == errc::io_failed && setup_.store.on_read_failure)
+    setup_.store.on_read_failure(
+        {errc::io_failed,
+         "a backup has failed: " + unreadable_text(order.from) + "; the log has the cause"});
   release_space(at->second);
   return out;
 }

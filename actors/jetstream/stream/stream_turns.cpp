@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/jetstream/stream/due_work.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "actors/observe/logger.hpp"
 
@@ -98,11 +97,10 @@ bool stream_turns::elsewhere(wait_pool& pool, call work, call then) {
 }
 
 void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
-  const auto read = [this, where = store.place_of(seq), then, back = courier()] {
-    std::string buffer;
-    const auto message = where ? where->read(buffer, storage::wait_mode::prefetch) : where.error();
-    if (!would_wait(message)) return back(then);
-    log::error("JetStream cannot read a message, and tries again: {}", message.error().context);
+  const auto read = [this, fetch = store.prefetch(seq), then, back = courier()] {
+    const result<void> fetched = fetch();
+    if (fetched) return back(then);
+    log::error("JetStream cannot read a message, and tries again: {}", fetched.error().context);
     back([this, then] { after_pause(then); });
   };
   if (!readers_.run(read, account_)) after_pause(std::move(then));

@@ -35,6 +35,9 @@ Result unless_faulty(const char* call, Ts... args) {
 extern "C" {
 int fdatasync(int fd) { return unless_faulty<int>("fdatasync", fd); }
 int fsync(int fd) { return unless_faulty<int>("fsync", fd); }
+ssize_t preadv(int fd, const iovec* pieces, int count, off_t at) {
+  return unless_faulty<ssize_t>("preadv", fd, pieces, count, at);
+}
 ssize_t preadv2(int fd, const iovec* pieces, int count, off_t at, int flags) {
   return unless_faulty<ssize_t>("preadv2", fd, pieces, count, at, flags);
 }
