@@ -108,6 +108,8 @@ endfunction()
 function(troupe_sanitized_wire_tests)
   file(GLOB modules CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_*.py)
   list(FILTER modules EXCLUDE REGEX "/test_(slow|ping|idle|memory|leaf_crowd|migrate_kills)\\.py$")
+  # nsc and the live comparison have short timeouts. The examples of varz_files have fixed ports, so one build runs them.
+  list(FILTER modules EXCLUDE REGEX "/test_(nsc|nsc_manual|differential_live|varz_files)\\.py$")
   if(TROUPE_SANITIZE MATCHES "thread")
     # Many inputs to code that one thread runs; other modules have the threads around it.
     list(FILTER modules EXCLUDE REGEX "/test_(parser|config_files|config_parts|tls_config|tls_map|differential)\\.py$")

@@ -32,6 +32,7 @@ troupe_list(TROUPE_THOROUGH wire
 troupe_list(TROUPE_THOROUGH wire replicas_volumes)
 troupe_list(TROUPE_THOROUGH wire import_crash migrate_kills)
 troupe_list(TROUPE_THOROUGH wire mqtt_long)
+troupe_list(TROUPE_THOROUGH wire admin_tools_build nsc nsc_manual varz_files differential_live)
 troupe_list(TROUPE_THOROUGH wire ocsp_links)
 troupe_list(TROUPE_THOROUGH wire tokens_keycloak tokens_kubernetes ui_login)
 troupe_list(TROUPE_THOROUGH service package scenes)
@@ -52,6 +53,8 @@ troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt
 
 # These need a free core. A relay ends after 25 ms without a message; the clients of a storm give up after 1 s.
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)
+# `nsc pull` waits only 1 s for its answers.
+troupe_list(TROUPE_SERIAL wire nsc nsc_manual)
 
 # Labels the tests of the current folder, in a build without sanitizer.
 function(troupe_select_tests)

@@ -24,4 +24,6 @@ foreach(form IN ITEMS short long)
   troupe_after_go_server(clients.backup_${form} run)
 endforeach()
 
+set_property(TEST clients.tools APPEND PROPERTY DEPENDS wire.admin_tools_build)
+
 troupe_select_tests()

@@ -28,6 +28,12 @@ foreach(name IN LISTS replicated)
   troupe_after_go_server(wire.replicated.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()
 
+# The Go programs that only --all needs, built outside of their tests' time limits.
+add_test(NAME wire.admin_tools_build WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+  COMMAND ${Python3_EXECUTABLE} -B -c "from harness import peer; exit(0 if peer.nsc_tool() and peer.nats_top() else 77)")
+set_tests_properties(wire.admin_tools_build PROPERTIES TIMEOUT 1200 LABELS wire SKIP_RETURN_CODE 77 COST 1000)
+set_property(TEST wire.nsc wire.nsc_manual APPEND PROPERTY DEPENDS wire.go_server_build wire.admin_tools_build)
+
 # One migration, for the modes without wire.migrate.
 add_test(NAME wire.migrate_once
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_migrate -k both_sides_are_equal)

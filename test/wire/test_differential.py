@@ -1,6 +1,5 @@
-"""Random sessions and command lines: Troupe held to the Go server, live where there is one, else to what it said once.
+"""Random sessions and command lines: Troupe held to the recorded answers of the Go server.
 
-NATS_SERVER (or nats-server in PATH) names the Go server; DIFFERENTIAL_SEEDS="1-500" for more of them.
 `DIFFERENTIAL_GOLDEN=write NATS_SERVER=... run --server ... -m test_differential` writes the golden file anew.
 """
 
@@ -12,20 +11,10 @@ import unittest
 
 from differential import command_line, compare, configs, drive, golden, known, script
 from differential.lines import PATIENCE
-from differential.sessions import session
 from harness import Server, server_binary
 from harness.server import default_deadline, is_troupe
 
 WRITING = os.environ.get("DIFFERENTIAL_GOLDEN") == "write"
-FIRST, LAST = (int(n) for n in os.environ.get("DIFFERENTIAL_SEEDS", "101-115").split("-"))
-
-
-def peer():
-    """The Go server's binary, or None."""
-    for path in (os.environ.get("NATS_SERVER"), shutil.which("nats-server")):
-        if path and os.access(path, os.X_OK) and not is_troupe(path):
-            return path
-    return None
 
 
 class Folder(unittest.TestCase):
@@ -33,36 +22,6 @@ class Folder(unittest.TestCase):
         self.dir = tempfile.mkdtemp(prefix="wire-differential-")
         self.addCleanup(shutil.rmtree, self.dir, ignore_errors=True)
         command_line.prepare(self.dir)
-
-
-class Live(Folder):
-    def setUp(self):
-        super().setUp()
-        self.peer = peer()
-        if not self.peer:
-            self.skipTest("no Go server: set NATS_SERVER or put nats-server into PATH")
-
-    def sessions(self, setting):
-        with compare.Pair(setting, server_binary(), self.peer) as pair:
-            for seed in range(FIRST, LAST + 1):
-                steps = session(setting, seed)
-                if not pair.difference(steps):
-                    continue
-                steps, accounts = pair.shortest(steps)
-                self.fail(f"{setting.name}, seed {seed}:\n{compare.show(steps, accounts or ({}, {}))}\n"
-                          f"to replay:\n{script.dump(setting.name, steps)}")
-
-    def test_sessions(self):
-        for setting in configs.ALL.values():
-            with self.subTest(config=setting.name):
-                self.sessions(setting)
-
-    def test_command_lines(self):
-        for seed in range(FIRST * 10, LAST * 10):
-            args = command_line.arguments(seed)
-            with self.subTest(args=args):
-                ours, theirs = (command_line.outcome(binary, args, self.dir) for binary in (server_binary(), self.peer))
-                self.assertEqual(known.plain(ours), known.plain(theirs))
 
 
 class Golden(Folder):

@@ -1,34 +1,19 @@
-"""nsc as a peer: what it makes is served, what it pushes takes effect, and what it pulls is what was pushed.
-
-Needs nsc and the `nats` command line tool (NSC, NATS_CLI, or in PATH). They see a home of their own.
-"""
+"""nsc as a peer: what it makes is served, what it pushes takes effect, and what it pulls is what was pushed."""
 
 import json
 import os
-import shutil
-import subprocess
-import tempfile
 import unittest
 
-from harness import Server, WireCase, wait_until
-
-NSC = os.environ.get("NSC") or shutil.which("nsc")
-CLI = os.environ.get("NATS_CLI") or shutil.which("nats")
-LIMIT = 30
-REVOKED = "User Authentication Revoked"
+from harness.account_server import AccountServer
+from harness.nsc_case import LIMIT, NscCase
 
 
-@unittest.skipUnless(NSC and CLI, "needs nsc and nats: set NSC and NATS_CLI or put them in PATH")
-class NscCase(WireCase):
+class TwoAccounts(NscCase):
     """An operator OP with its system account, A that exports, B that imports, and users of each kind."""
-
-    serve = False
-    monitor = True
 
     @classmethod
     def setUpClass(cls):
-        cls.home = tempfile.mkdtemp(prefix="wire-nsc-")
-        cls.addClassCleanup(shutil.rmtree, cls.home, ignore_errors=True)
+        super().setUpClass()
         nsc = cls.nsc
         nsc("env", "-s", os.path.join(cls.home, "stores"))
         nsc("add", "operator", "--generate-signing-key", "--sys", "--name", "OP")
@@ -49,25 +34,6 @@ class NscCase(WireCase):
         for subject, kind in (("news.>", ()), ("time", ("--service",))):
             nsc("add", "import", "--account", "B", "--src-account", cls.account, "--name", subject.strip(".>"),
                 "--remote-subject", subject, "--local-subject", "a." + subject, *kind)
-        super().setUpClass()
-
-    @classmethod
-    def environment(cls):
-        inside = {name: os.path.join(cls.home, name.lower()) for name in
-                  ("XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_CACHE_HOME", "NKEYS_PATH", "NSC_HOME")}
-        return {**os.environ, "HOME": cls.home, "NO_COLOR": "1", "NSC_NO_GITHUB_UPDATES": "true", **inside}
-
-    @classmethod
-    def tool(cls, *argv, code=0):
-        done = subprocess.run(argv, capture_output=True, text=True, timeout=LIMIT, env=cls.environment(), cwd=cls.home,
-                              stdin=subprocess.DEVNULL)
-        if done.returncode != code:
-            raise AssertionError(f"{argv}: {done.returncode}\n{done.stdout}{done.stderr}")
-        return done.stdout + done.stderr
-
-    @classmethod
-    def nsc(cls, *args, code=0):
-        return cls.tool(NSC, *args, code=code)
 
     def node(self, resolver):
         path = os.path.join(self.home, resolver + ".conf")
@@ -76,27 +42,8 @@ class NscCase(WireCase):
             config = f.read()
         return self.start(config=config, monitor=True)
 
-    def command(self, server, user, *args):
-        account = {"bob": "A", "alice": "A", "carol": "B"}.get(user, "A")
-        creds = os.path.join(self.home, "nkeys_path", "creds", "OP", account, user + ".creds")
-        return [CLI, "--no-context", "-s", f"nats://127.0.0.1:{server.port}", "--creds", creds, *args]
-
-    def nats(self, server, user, *args, code=0):
-        return self.tool(*self.command(server, user, *args), code=code)
-
-    def background(self, server, user, *args):
-        """A command that goes on; returns once its subscription is on the server."""
-        before = server.json("/subsz")["num_subscriptions"]
-        process = subprocess.Popen(self.command(server, user, *args), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                   text=True, env=self.environment(), cwd=self.home, stdin=subprocess.DEVNULL)
-        self.addCleanup(self.end, process)
-        wait_until(lambda: server.json("/subsz")["num_subscriptions"] > before, "the subscription", LIMIT)
-        return process
-
-    def end(self, process):
-        if process.poll() is None:
-            process.kill()
-        process.communicate(timeout=LIMIT)
+    def creds(self, user):
+        return os.path.join(self.home, "nkeys_path", "creds", "OP", "B" if user == "carol" else "A", user + ".creds")
 
     def push(self, server, *args):
         return self.nsc("push", *args, "-u", f"nats://127.0.0.1:{server.port}", "--timeout", "2")
@@ -124,7 +71,7 @@ class NscCase(WireCase):
         self.assertRegex(self.tool(*self.command(server, "alice", "sub", "own.bob.x"), code=1), "(?i)permissions violation")
 
 
-class MemoryResolver(NscCase):
+class MemoryResolver(TwoAccounts):
     def test_what_it_generates_is_served(self):
         self.check_service(self.node("mem-resolver"))
 
@@ -134,7 +81,7 @@ class MemoryResolver(NscCase):
         self.assertIn(self.account, server.json("/accountz")["accounts"])
 
 
-class NatsResolver(NscCase):
+class NatsResolver(TwoAccounts):
     def test_push_pull_and_use(self):
         server = self.node("nats-resolver")
         self.nats(server, "bob", "pub", "x", "", code=1)  # nobody knows the account yet
@@ -155,12 +102,7 @@ class NatsResolver(NscCase):
         try:
             self.nsc("revocations", "add-user", "--account", "A", "--name", "dave")
             self.push(server, "-a", "A")
-
-            def reason():
-                page = server.json("/connz?state=closed&auth=1")["connections"]
-                return [x["reason"] for x in page if x["reason"] == "Credentials Revoked"]
-            wait_until(reason, "the end of dave", LIMIT)
-            self.assertIn("Authorization Violation", self.nats(server, "dave", "pub", "x", "", code=1))
+            self.check_revoked(server, "dave")
             self.nats(server, "bob", "pub", "x", "still here")
             self.assertIn("still here", other.communicate(timeout=LIMIT)[0])
             sub.kill()
@@ -180,14 +122,28 @@ class NatsResolver(NscCase):
         self.nats(server, "bob", "pub", "more.x", "news")
         self.assertIn("news", sub.communicate(timeout=LIMIT)[0])
 
-    def test_diff_and_prune(self):
+    def test_diff(self):
         server = self.node("nats-resolver")
         self.push(server, "-A")
         shown = self.push(server, "--diff")
         self.assertIn(self.account, shown)
 
 
-del NscCase
+class UrlResolver(NscCase):
+    def test_operator_names_its_account_server(self):
+        web = AccountServer({})
+        self.addCleanup(web.close)
+        self.nsc("add", "operator", "--name", "OP", "--sys")
+        self.nsc("edit", "operator", "--account-jwt-server-url", web.url.rsplit("/accounts/", 1)[0])
+        self.nsc("add", "account", "--name", "ACME")
+        self.nsc("add", "user", "--account", "ACME", "--name", "bob")
+        for account in ("SYS", "ACME"):
+            key = json.loads(self.nsc("describe", "account", account, "--field", "sub"))
+            web.accounts[key] = self.nsc("describe", "account", account, "--raw").strip()
+        self.nsc("generate", "creds", "--account", "ACME", "--name", "bob", "--output-file", self.creds("bob"))
+        server = self.start(config="operator: " + self.nsc("describe", "operator", "--raw"))
+        self.nats(server, "bob", "pub", "a", "hello")
+
 
 if __name__ == "__main__":
     unittest.main()

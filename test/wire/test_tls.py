@@ -12,6 +12,7 @@ import unittest
 from harness import DEADLINE, Closed, connect_line, msg, not_yet, pub, server_binary, wait_until
 from harness.certificates import Authority, client_context
 from harness.expiry import before_expiry
+from harness.peer import nats_tool
 from harness.tls_case import CA, CLIENT, STRANGER, TlsCase, tls
 
 IS_TROUPE = not_yet.is_troupe(server_binary())
@@ -175,12 +176,12 @@ class Plain(TlsCase):
 class Cli(TlsCase):
     config = tls()
 
-    @unittest.skipUnless(shutil.which("nats"), "no nats CLI here")
+    @unittest.skipUnless(nats_tool(), "no nats CLI here")
     def test_nats_cli(self):
-        base = ["nats", "--tlsca", CA.file, "-s", f"localhost:{self.server.port}"]
+        base = [nats_tool(), "--no-context", "--tlsca", CA.file, "-s", f"localhost:{self.server.port}"]
         done = subprocess.run([*base, "pub", "foo", "hello"], capture_output=True, timeout=30, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
-        stranger = ["nats", "-s", f"localhost:{self.server.port}", "pub", "foo", "hello"]
+        stranger = [nats_tool(), "--no-context", "-s", f"localhost:{self.server.port}", "pub", "foo", "hello"]
         self.assertNotEqual(subprocess.run(stranger, capture_output=True, timeout=30, check=False).returncode, 0)
 
 
@@ -319,9 +320,9 @@ class First(TlsCase):
         c.send_quietly(connect_line() + b"PING\r\n")
         self.assertNotIn(b"INFO", c.wait_closed())
 
-    @unittest.skipUnless(shutil.which("nats"), "no nats CLI here")
+    @unittest.skipUnless(nats_tool(), "no nats CLI here")
     def test_nats_cli(self):
-        args = ["nats", "--tlsfirst", "--tlsca", CA.file, "-s", f"localhost:{self.server.port}", "pub", "foo", "hello"]
+        args = [nats_tool(), "--no-context", "--tlsfirst", "--tlsca", CA.file, "-s", f"localhost:{self.server.port}", "pub", "foo", "hello"]
         done = subprocess.run(args, capture_output=True, timeout=30, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
 

@@ -2,8 +2,6 @@
 
 import os
 import select
-import shutil
-import subprocess
 import tempfile
 import time
 import unittest
@@ -355,45 +353,6 @@ class Tls(ResolverCase):
         for block in ('ca_file: "/nowhere/ca.pem"', 'cert_file: "/nowhere/a", key_file: "/nowhere/b"', "color: red"):
             with self.subTest(block=block):
                 self.assertTrue(self.complaint(self.config(web, f"resolver_tls {{ {block} }}")))
-
-
-NSC = os.environ.get("NSC") or shutil.which("nsc")
-
-
-@unittest.skipUnless(NSC, "nsc is not installed: set NSC to its path")
-class Nsc(WireCase):
-    """JWTs that nsc made, from a server that an operator names in its own JWT."""
-
-    serve = False
-
-    def nsc(self, *args):
-        env = {**os.environ, "HOME": self.dir, "NSC_HOME": self.dir, "NKEYS_PATH": os.path.join(self.dir, "keys"),
-               "XDG_DATA_HOME": self.dir, "XDG_CONFIG_HOME": self.dir, "NSC_NO_GIT_IGNORE": "true"}
-        done = subprocess.run([NSC, "--all-dirs", os.path.join(self.dir, "nsc"), *args], env=env, capture_output=True, timeout=60,
-                              check=False)
-        self.assertEqual(done.returncode, 0, (args, done.stdout.decode() + done.stderr.decode()))
-        return (done.stdout + done.stderr).decode()
-
-    def test_operator_names_its_account_server(self):
-        self.dir = tempfile.mkdtemp(prefix="wire-nsc-")
-        self.addCleanup(shutil.rmtree, self.dir, True)
-        web = AccountServer({})
-        self.addCleanup(web.close)
-        self.nsc("add", "operator", "--name", "OP", "--sys")
-        self.nsc("edit", "operator", "--account-jwt-server-url", web.url.rsplit("/accounts/", 1)[0])
-        self.nsc("add", "account", "--name", "ACME")
-        self.nsc("add", "user", "--account", "ACME", "--name", "bob")
-        for account in ("SYS", "ACME"):
-            jwt = self.nsc("describe", "account", "--raw", account).strip().split("\n")[-1]
-            key = self.nsc("describe", "account", account, "--field", "sub").strip().strip('"')
-            web.accounts[key] = jwt
-        operator = self.nsc("describe", "operator", "--raw").strip().split("\n")[-1]
-        creds = os.path.join(self.dir, "bob.creds")
-        self.nsc("generate", "creds", "--account", "ACME", "--name", "bob", "--output-file", creds)
-        with Server(config=f"operator: {operator}\n") as server:
-            done = subprocess.run(["nats", "-s", f"nats://127.0.0.1:{server.port}", "--creds", creds, "pub", "a", "hello"],
-                                  capture_output=True, timeout=60, check=False, env={**os.environ, "HOME": self.dir})
-            self.assertEqual(done.returncode, 0, done.stderr.decode())
 
 
 if __name__ == "__main__":

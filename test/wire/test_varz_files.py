@@ -1,19 +1,17 @@
 """/varz of both servers, field by field, started from the same file: each example of the Go server's repository.
 
-Needs the Go server (NATS_PEER_BIN or a nats-server on the PATH) and its source (NATS_PEER_SOURCE, or Go's module cache).
+Go provides the server and its source, unless NATS_PEER_BIN and NATS_PEER_SOURCE name others.
 """
 
-import glob
 import os
 import pathlib
 import re
-import shutil
-import subprocess
 import tempfile
 import unittest
 
 from harness import Server, free_port, not_yet, run_binary, server_binary
 from harness.nkeys import USER, Key
+from harness.peer import go_server_source, recent_go_server
 from harness.shape import NEWER_THAN_PEER
 from harness.tls_case import CA, tls
 
@@ -27,36 +25,25 @@ OWN = {"server_id", "server_name", "version", "go", "git_commit", "port", "start
 NOT_SHOWN = {"trusted_operators_jwt"}
 # Compared by the tests of these features.
 ELSEWHERE = {"cluster", "gateway", "leaf", "jetstream", "leafnodes", "remotes", "routes", "connect_urls"}
-# A server with such a file would dial addresses that are not the test's.
-DIALS = re.compile(rb"\b(gateways|remotes)\b", re.IGNORECASE)
+# A server with such a file would dial addresses, or write to places, that are not the test's.
+REACHES_OUT = re.compile(rb"\b(gateways|remotes|(remote_)?syslog|pid_file)\b|^[^#\n]*(://|/tmp/)", re.IGNORECASE | re.MULTILINE)
 
 
 def peer_binary():
-    path = os.environ.get("NATS_PEER_BIN") or shutil.which("nats-server")
+    path = os.environ.get("NATS_PEER_BIN") or recent_go_server()
     return path if path and not not_yet.is_troupe(path) else None
 
 
-def peer_source():
-    """The folder of the newest source at hand that is the peer's version."""
-    if os.environ.get("NATS_PEER_SOURCE"):
-        return os.environ["NATS_PEER_SOURCE"]
-    said = subprocess.run([peer_binary(), "-v"], capture_output=True, check=False, timeout=10).stdout.decode()
-    version = re.search(r"v(\d+\.\d+\.\d+)", said)
-    cache = os.path.expanduser(os.environ.get("GOMODCACHE", "~/go/pkg/mod"))
-    found = glob.glob(f"{cache}/github.com/nats-io/nats-server/v2@v{version[1]}") if version else []
-    return found[0] if found else None
-
-
 def examples():
-    root = peer_source() if peer_binary() else None
+    root = go_server_source()
     if not root:
         return []
     return [(folder, path) for folder in (f"{root}/server/configs", f"{root}/test/configs", f"{root}/conf")
-            for path in sorted(str(p) for p in pathlib.Path(folder).rglob("*.conf") if not DIALS.search(p.read_bytes()))]
+            for path in sorted(str(p) for p in pathlib.Path(folder).rglob("*.conf") if not REACHES_OUT.search(p.read_bytes()))]
 
 
 @unittest.skipUnless(IS_TROUPE, "compares Troupe with the Go server")
-@unittest.skipUnless(peer_binary(), "no Go server: set NATS_PEER_BIN")
+@unittest.skipUnless(peer_binary(), "no Go server: install Go, or set NATS_PEER_BIN")
 class SameFile(unittest.TestCase):
     maxDiff = None
 

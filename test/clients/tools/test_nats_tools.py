@@ -9,11 +9,11 @@ import unittest
 import urllib.request
 
 from harness import RawClient, Server, connect_line, pub, wait_until
-from harness.peer import exporter, recent_go_server
+from harness.peer import exporter, nats_top, recent_go_server
 from harness.server import free_port, server_binary
 
 EXPORTER = os.environ.get("NATS_EXPORTER") or shutil.which("prometheus-nats-exporter") or exporter("prometheus-nats-exporter")
-TOP = os.environ.get("NATS_TOP") or shutil.which("nats-top")
+TOP = nats_top()
 PEER = os.environ.get("NATS_PEER_BIN") or recent_go_server()
 CONFIG = """
 server_name: S1
@@ -110,7 +110,7 @@ class Exporter(unittest.TestCase):
         self.assertEqual(got["gnatsd_connz_num_connections"]["sum"], 2)
 
 
-@unittest.skipUnless(TOP, "no nats-top: set NATS_TOP or put it in PATH")
+@unittest.skipUnless(TOP, "no nats-top: install Go, or set NATS_TOP")
 class Top(unittest.TestCase):
     def top(self, server, *args):
         with tempfile.TemporaryDirectory(prefix="clients-top-") as place:

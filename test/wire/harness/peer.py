@@ -2,6 +2,7 @@
 
 import functools
 import glob
+import json
 import os
 import shutil
 import subprocess
@@ -13,6 +14,7 @@ from .server import is_troupe
 _PACKAGE = "nats-server"
 # Its go.mod and go.sum pin the versions, and let the programs share their packages.
 _MODULE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "clients", "gotypes")
+_ADMIN = os.path.join(_MODULE, "..", "admin")
 
 
 @functools.lru_cache(maxsize=None)
@@ -36,6 +38,14 @@ def nats_tool(optimized: bool = False) -> str | None:
     return os.environ.get("NATS_CLI") or shutil.which("nats") or go_program("nats", "github.com/nats-io/natscli/nats", optimized=optimized)
 
 
+def nsc_tool() -> str | None:
+    return os.environ.get("NSC") or shutil.which("nsc") or go_program("nsc", "github.com/nats-io/nsc/v2", _ADMIN)
+
+
+def nats_top() -> str | None:
+    return os.environ.get("NATS_TOP") or shutil.which("nats-top") or go_program("nats-top", "github.com/nats-io/nats-top", _ADMIN)
+
+
 def exporter(name: str) -> str | None:
     """prometheus-nats-exporter or nats-surveyor."""
     return go_program(name, f"github.com/nats-io/{name}", os.path.join(_MODULE, "..", "exporters"))
@@ -52,6 +62,19 @@ def recent_go_server() -> str | None:
         if path and os.access(path, os.X_OK) and not is_troupe(path):
             return path
     return go_program(_PACKAGE, "github.com/nats-io/nats-server/v2")
+
+
+def go_server_source() -> str | None:
+    """NATS_PEER_SOURCE, or the pinned version in Go's module cache. None without Go, or where it cannot be fetched."""
+    given = os.environ.get("NATS_PEER_SOURCE")
+    if given or not shutil.which("go"):
+        return given
+    done = subprocess.run(["go", "mod", "download", "-json", "github.com/nats-io/nats-server/v2"], cwd=_MODULE,
+                          env=toolbox.go_environment(), stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    if done.returncode:
+        print(f"the source of {_PACKAGE} could not be fetched: {(done.stdout + done.stderr)[-500:]}", file=sys.stderr)
+        return None
+    return json.loads(done.stdout)["Dir"]
 
 
 def go_server() -> str | None:
