@@ -173,7 +173,7 @@ private:
     for (const auto& e : all[event::old_store].entries)
       add_incident(kind::old_store, e, e.reason);
     for (const auto& e : all[event::read_failed].entries)
-      add_incident(kind::read_failed, e, "Stream " + go_quote(e.stream) + " cannot read messages");
+      add_of_asset(kind::read_failed, e, " cannot read messages");
     for (const auto& e : all[event::ids_lost].entries)
       add_incident(kind::ids_lost, e, "Stream " + go_quote(e.reason) + " may lack message ids");
     for (const auto& e : all[event::replication_refused].entries)
@@ -213,7 +213,6 @@ private:
                      e.detail.empty() ? e.reason + "; last from " + client + e.ip : e.detail);
     f.variant = e.reason + '\0' + e.user;
     f.account = e.account;
-    f.stream = e.stream;
     f.user = e.user;
     f.cid = e.cid;
     f.count = e.count;
