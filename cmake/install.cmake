@@ -1,5 +1,5 @@
 # What `cmake --install` puts under its prefix: the server, the libraries that differ from one Linux to the next, the
-# systemd unit, manual pages and completions.
+# systemd unit, manual pages and completions. install_tools.cmake adds the tools for clusters and the manual.
 #
 # The component `portable` is for archives: also the libraries that a distribution keeps secure itself.
 set(private lib/troupe) # what the server finds beside itself
@@ -37,7 +37,16 @@ install(CODE "
   file(READ \"${PROJECT_SOURCE_DIR}/deploy/troupe.service\" unit)
   string(REPLACE /usr/local/bin \"\${CMAKE_INSTALL_PREFIX}/bin\" unit \"\${unit}\")
   file(WRITE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/troupe.service\" \"\${unit}\")")
-install(FILES deploy/troupe.conf DESTINATION share/troupe)
+
+install(SCRIPT ${PROJECT_SOURCE_DIR}/cmake/install_tools.cmake)
+# troupe-faults preloads this into any server, so it takes none of the project's flags, such as a sanitizer's.
+set(clock_source ${PROJECT_SOURCE_DIR}/deploy/lib/faults/wrong_clock.c)
+set(clock_library ${PROJECT_BINARY_DIR}/wrong_clock.so)
+add_custom_command(OUTPUT ${clock_library} DEPENDS ${clock_source} VERBATIM
+  COMMAND ${CMAKE_CXX_COMPILER} -shared -fPIC -Wl,--as-needed -o ${clock_library} -x c ${clock_source})
+add_custom_target(troupe_wrong_clock DEPENDS ${clock_library})
+add_dependencies(troupe troupe_wrong_clock)
+install(FILES ${clock_library} DESTINATION ${private}/tools/lib/faults)
 
 set(manual ${PROJECT_BINARY_DIR}/config/manual)
 install(FILES ${manual}/troupe.1 DESTINATION share/man/man1)

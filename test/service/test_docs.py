@@ -1,8 +1,9 @@
-"""README.md and docs/*.md say what happens: their `console` blocks are run, and must print what they show.
+"""README.md and the pages of docs/ say what happens: their `console` blocks are run, and must print what they show.
 
 A block that begins with a comment naming a file (`# my.conf`) is that file. Every document gets a node and a folder of
 its own, and another node where it says `troupe -c my.conf`; what it exports holds for all that follows. Clocks and durations may differ, `...` stands for anything, on a line or as one for any number of lines.
-`deploy/cluster` starts its nodes on free ports, which then stand for 4222 and up. `wait` waits for the commands that end with `&`.
+The installed tools are in PATH, and their prefix stands for /usr. `troupe-cluster` and `deploy/cluster` start their nodes on free ports,
+which then stand for 4222 and up. `wait` waits for the commands that end with `&`.
 """
 
 import glob
@@ -16,6 +17,7 @@ import sys
 import tempfile
 import unittest
 import unittest.mock
+from pathlib import Path
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 sys.path.insert(0, os.path.join(ROOT, "test", "wire"))
@@ -23,10 +25,12 @@ sys.path.insert(0, os.path.join(ROOT, "test", "wire"))
 from harness import Server, server_binary, wait_until  # noqa: E402
 from harness.mqtt import mqtt_port  # noqa: E402
 from harness.peer import nats_tool  # noqa: E402
+from prefix import install_tools  # noqa: E402
 
 CLI = nats_tool()
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
 STAYS = re.compile(r"nats (sub|reply) |mosquitto_sub (?!.* -c )")  # with a session (-c), its messages wait for it
+CLUSTER = re.compile(r"((\./)?deploy/|troupe-)cluster( start)?($| -(?!-?h))")
 NODE = re.compile(r"\S*troupe -c (\S+\.conf)$")
 
 
@@ -66,19 +70,14 @@ def fits(shown, printed):
 class Document:
     """Runs one document's blocks against a node of its own."""
 
-    def __init__(self, case, path):
-        self.case = case
+    def __init__(self, case, path, prefix):
+        self.case, self.prefix = case, prefix
         with open(path, encoding="utf-8") as f:
             self.blocks = FENCE.findall(f.read())
         self.folder = tempfile.mkdtemp(prefix="docs-")
         case.addCleanup(shutil.rmtree, self.folder)
         self.serve()
-        tools = os.path.join(self.folder, "bin")
-        os.mkdir(tools)
-        for name, target in (("troupe", server_binary()), ("nats", CLI)):
-            if target:
-                os.symlink(target, os.path.join(tools, name))
-        self.env = {**os.environ, "PATH": tools + os.pathsep + os.environ["PATH"], "HOME": self.folder}
+        self.env = {**os.environ, "PATH": f"{prefix}/bin:" + os.environ["PATH"], "HOME": self.folder}
         for name in ("XDG_CONFIG_HOME", "XDG_STATE_HOME", "NATS_URL"):
             self.env.pop(name, None)
         self.background = []
@@ -93,8 +92,9 @@ class Document:
 
     def serve_cluster(self, command):
         """Returns what the command has printed."""
-        self.case.addCleanup(lambda: self.start("deploy/cluster stop").communicate(timeout=60))
-        printed = self.start(f"{command} --port 0 --server troupe").communicate(timeout=60)[0]
+        self.case.addCleanup(lambda: self.start("troupe-cluster stop").communicate(timeout=60))
+        server = " --server troupe" if "deploy/" in command else ""
+        printed = self.start(f"{command} --port 0{server}").communicate(timeout=60)[0]
         with open(os.path.join(self.folder, ".local/state/troupe/cluster/cluster.json"), encoding="utf-8") as f:
             for i, node in enumerate(json.load(f)["nodes"]):
                 self.ports |= {str(4222 + i): node["port"], str(8222 + i): node["monitor_port"]}
@@ -102,7 +102,8 @@ class Document:
 
     def local(self, command):
         command = command.replace("build/release/troupe", "troupe")
-        command = re.sub(r"(?<![\w./])deploy/", f"{ROOT}/deploy/", command)
+        command = re.sub(r"(?<![\w./])(\./)?deploy/", f"{ROOT}/deploy/", command)
+        command = re.sub(r"/usr(?=/(bin|share|share/doc)/troupe)", str(self.prefix), command)
         command = command.replace("-p 1883", f"-p {self.ports.get('1883', 1883)}")
         return re.sub(r"(?<=127\.0\.0\.1[: ])[48]22\d\b", lambda port: str(self.ports.get(port[0], port[0])), command)
 
@@ -137,13 +138,14 @@ class Document:
                     f.write(body.replace("mqtt { port: 1883 }", "mqtt { host: 127.0.0.1, port: -1 }"))
             for command, shown in commands(body) if kind == "console" else []:
                 if not self.there_is(self.local(command).split()[0]):
+                    self.case.assertNotRegex(command, r"^(troupe|(\./)?deploy/)", "the product has no such command")
                     print(f"not run, there is no {command.split()[0]}: {command}", file=sys.stderr)
                     continue
                 count += 1
                 if command.startswith("export "):
                     for variables in (self.env, os.environ):
                         variables.update(os.path.expandvars(word).split("=", 1) for word in shlex.split(self.local(command))[1:])
-                elif command.startswith("deploy/cluster --"):
+                elif CLUSTER.match(command):
                     self.check(command, shown, self.serve_cluster(command))
                 elif command.endswith("&"):
                     self.background.append(self.start(command[:-1]))
@@ -173,7 +175,11 @@ class Document:
 class Documents(unittest.TestCase):
     @unittest.mock.patch.dict(os.environ)  # a document's exports end with the test
     def test_show_what_happens(self):
-        paths = [os.path.join(ROOT, "README.md"), *sorted(glob.glob(os.path.join(ROOT, "docs", "*.md")))]
+        paths = [os.path.join(ROOT, "README.md"), *sorted(glob.glob(os.path.join(ROOT, "docs", "**", "*.md"), recursive=True))]
+        prefix = Path(self.enterClassContext(tempfile.TemporaryDirectory(prefix="docs-")))
+        install_tools(prefix, server_binary())
+        if CLI:
+            (prefix / "bin/nats").symlink_to(CLI)
         ran = {}
         for path in paths:
             name = os.path.relpath(path, ROOT)
@@ -182,10 +188,11 @@ class Documents(unittest.TestCase):
                     text = f.read()
                 if "```console\n" not in text or (" &\n" in text and not CLI):  # those loop until `nats` succeeds
                     continue
-                ran[name] = Document(self, path).run()
+                ran[name] = Document(self, path, prefix).run()
+            self.doCleanups()  # its nodes would take CPU from those of the next document
         print(ran, file=sys.stderr)
-        for job in ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "troubleshooting",
-                    "mqtt", "mqtt-sessions"):
+        guides = ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "mqtt")
+        for job in (*(f"guides/{name}" for name in guides), "reference/mqtt-sessions", "troubleshooting"):
             self.assertGreater(ran.get(f"docs/{job}.md", 0), 0, job)
 
     def test_every_page_of_the_monitor_is_described(self):

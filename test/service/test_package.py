@@ -1,10 +1,11 @@
 """The Debian package, from its installation to the end, on a machine with systemd of its own.
 
-ROOT=FOLDER is another Debian than this one, as mmdebstrap unpacks it, with systemd in it.
+ROOT=FOLDER is another Debian than this one, as mmdebstrap unpacks it, with systemd and python3 in it.
 """
 
 import glob
 import os
+import platform
 import shlex
 import shutil
 import subprocess
@@ -19,6 +20,7 @@ from harness import RawClient, Server, free_port, msg, pub, server_binary, wait_
 from harness.peer import nats_tool  # noqa: E402
 from harness.toolbox import cache, installed  # noqa: E402
 from machine import Machine, why_not  # noqa: E402
+from test_docs import FENCE, commands, fits  # noqa: E402
 
 NATS = nats_tool()
 
@@ -51,6 +53,21 @@ def other_linux() -> str:
             os.mkdir(os.path.join(folder, root, name))
 
     return os.path.join(installed(cache("rocky-linux-10"), unpack), root)
+
+
+def empty_root(package: str) -> str:
+    """The root folder of a minimal Debian of this machine's release, with systemd and the package's dependencies."""
+    depends = subprocess.check_output(["dpkg-deb", "--field", package, "Depends"], text=True)
+    names = ["systemd", "dbus", *(entry.split()[0] for entry in depends.split(","))]
+    sources = [path for name in ("sources.list", "sources.list.d/debian.sources") for path in glob.glob(f"/etc/apt/{name}")]
+
+    def bootstrap(folder: str) -> None:
+        subprocess.run(["mmdebstrap", "--variant=minbase", "--include=" + ",".join(names),
+                        platform.freedesktop_os_release()["VERSION_CODENAME"], folder, *sources], check=True, stdin=subprocess.DEVNULL)
+
+    with tempfile.NamedTemporaryFile(buffering=0) as key:
+        key.write(depends.encode())
+        return installed(cache("empty-root", key.name, "/etc/debian_version"), bootstrap)
 
 
 def changes(machine: Machine) -> set[str]:
@@ -116,14 +133,44 @@ class Package(unittest.TestCase):
         machine.run("dpkg", "--purge", "troupe")
         self.assertEqual(changes(machine) - before, {"/var/lib/troupe/mine"})
 
+    def run_tour(self, machine: Machine) -> None:
+        """The installed README's commands as they stand, in one shell. The machine has its own ports."""
+        readme = machine.run("cat", "/usr/share/doc/troupe/README.md").stdout
+        (tour,) = (commands(body) for kind, body in FENCE.findall(readme) if kind == "console" and "troupe-cluster kill" in body)
+        script = "".join(f"{{ {command}\n}} >step{i} 2>&1 || {{ tail step*; exit 1; }}\n" for i, (command, _) in enumerate(tour))
+        machine.run("bash", "-c", "export HOME=/run/tour PATH=$PATH:/mnt; mkdir ~; cd\n" + script, stdin=subprocess.DEVNULL)
+        for i, (command, shown) in enumerate(tour):
+            printed = machine.run("cat", f"/run/tour/step{i}").stdout
+            self.assertTrue(not shown.strip() or fits(shown, printed), f"$ {command}\n{printed}")
+
+    def test_the_tour_and_a_scenario_in_an_empty_root(self) -> None:
+        if not NATS or not shutil.which("mmdebstrap"):
+            print("skipped: the empty root needs mmdebstrap and the nats tool", flush=True)
+            self.skipTest("no mmdebstrap, or no nats tool")
+        machine = Machine(self, self.folder, empty_root(self.folder + "/first.deb"))
+        machine.run("bash", "-c", f"! command -v cc && test ! -e {shlex.quote(TREE)}/deploy")
+        machine.run("dpkg", "--install", "/mnt/first.deb")
+        listing = ("find", "/usr", "-path", "*troupe*", "-printf", "%p %T@\n")
+        before = machine.run(*listing).stdout
+        self.run_tour(machine)
+        # In a checkout this scenario needs a compiler.
+        machine.run("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "troupe-faults", "wrong-clock")
+        self.assertIn("usage: troupe-rolling-upgrade", machine.run("troupe-rolling-upgrade", "--help").stdout)
+        self.assertEqual(machine.run(*listing).stdout, before)
+
+    def test_the_tools_of_the_archive_run_where_it_is_unpacked(self) -> None:
+        machine = self.machine()
+        machine.run("bash", "-e", "-c", "cd /srv; tar xzf /mnt/troupe-*.tar.gz; troupe-*/bin/troupe-cluster --dir /run/cluster")
+        self.publish_and_read(machine)
+
     def test_from_source_as_the_manual_has_it(self) -> None:
         with open(os.path.join(TREE, "docs/guides/install.md"), encoding="utf-8") as f:
-            commands = f.read().split("## From source")[1].split("```sh\n")[1].split("```")[0]
+            script = f.read().split("## From source")[1].split("```sh\n")[1].split("```")[0]
         machine = Machine(self, self.folder)
         if machine.run("test", "-d", TREE, check=False).returncode != 0:
             self.skipTest("the source lies on another file system")
         build = shlex.quote(os.path.dirname(server_binary()))
-        machine.run("bash", "-e", "-c", f"cd {shlex.quote(TREE)}; " + commands.replace("build/release", build))
+        machine.run("bash", "-e", "-c", f"cd {shlex.quote(TREE)}; " + script.replace("build/release", build))
         self.assertIn("MSG hi 1 5\nhello\n", machine.run("bash", "-c", TALK).stdout)
 
     def test_archive(self) -> None:

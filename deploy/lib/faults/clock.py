@@ -12,18 +12,27 @@ from .cluster import Node
 from .text import Problem, plain
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "wrong_clock.c")
+PREBUILT = SOURCE.removesuffix(".c") + ".so"
 TOLERANCE_SECONDS = 0.01
+
+
+def provide_library(path: str) -> None:
+    """An installation has the library, and a checkout its source."""
+    if os.path.exists(PREBUILT):
+        os.symlink(PREBUILT, path)
+        return
+    try:
+        subprocess.run(["cc", "-shared", "-fPIC", SOURCE, "-o", path], check=True, capture_output=True, timeout=60)
+    except (OSError, subprocess.SubprocessError) as e:
+        raise Problem(f"a wrong clock needs {PREBUILT}, or a checkout and a C compiler named cc: {plain(str(e))}") from None
 
 
 class Clock:
     def __init__(self, node: Node) -> None:
         self.node = node
-        self.folder = tempfile.TemporaryDirectory(prefix="troupe-clock-")  # LD_PRELOAD cannot name a --dir with blanks
+        self.folder = tempfile.TemporaryDirectory(prefix="troupe-clock-")  # LD_PRELOAD cannot name a path with blanks
         library, self.file = (os.path.join(self.folder.name, name) for name in ("clock.so", "shift"))
-        try:
-            subprocess.run(["cc", "-shared", "-fPIC", SOURCE, "-o", library], check=True, capture_output=True, timeout=60)
-        except (OSError, subprocess.SubprocessError) as e:
-            raise Problem(f"a wrong clock needs a C compiler named cc: {plain(str(e))}") from None
+        provide_library(library)
         with open(self.file, "wb") as f:
             f.write(bytes(8))
         self.environment = {"LD_PRELOAD": f"{library} {os.environ.get('LD_PRELOAD', '')}".strip(), "TROUPE_CLOCK_SHIFT": self.file}

@@ -17,6 +17,7 @@ from waiting import Timeout, wait_until
 
 from . import pages, processes
 from .address import FAILURES, Address, connect
+from .layout import command
 from .mesh import silent_pairs
 from .processes import Process
 from .text import Problem, count, plain
@@ -171,7 +172,7 @@ class Cluster:
             nodes = [Node(**{**n, "process": Process(**n["process"]) if n["process"] else None}) for n in state["nodes"]]
             return cls(folder, nodes, state["password"])
         except FileNotFoundError:
-            raise Problem(f"no cluster was started in {folder}: `deploy/cluster` starts one, --dir names another "
+            raise Problem(f"no cluster was started in {folder}: `{command('cluster')}` starts one, --dir names another "
                           "folder") from None
         except (ValueError, KeyError, TypeError) as e:
             raise Problem(f"{folder}/{STATE} cannot be read ({e}): end its nodes by hand and remove the folder") from None
@@ -250,7 +251,7 @@ class Cluster:
         return os.path.join(self.folder, f"{node.name}.conf")
 
     def config(self, node: Node) -> str:
-        return f"""# Written by deploy/cluster at each start.
+        return f"""# Written anew at each start.
 server_name: {node.name}
 listen: "{HOST}:{node.port}"
 http: "{HOST}:{node.monitor_port}"
@@ -313,14 +314,14 @@ accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
         if silent:
             pairs = ", ".join(f"{a} to {b}" for a, b in silent[:6]) + (" ..." if len(silent) > 6 else "")
             raise Problem(f"the nodes run, but after {deadline:g} s no message passes from {pairs}. "
-                          f"`deploy/cluster logs` or the files in {self.folder} say what keeps them apart")
+                          f"`{command('cluster')} logs` or the files in {self.folder} say what keeps them apart")
 
     def wait_jetstream(self, deadline: float = JETSTREAM_SECONDS) -> None:
         """Returns when the running nodes with JetStream are healthy, and know of all the others."""
         try:
             wait_until(lambda: not self._jetstream_fault(), "JetStream", deadline)
         except Timeout:
-            raise Problem(f"the nodes run, but after {deadline:g} s {plain(self._jetstream_fault())}. `deploy/cluster logs` has more; "
+            raise Problem(f"the nodes run, but after {deadline:g} s {plain(self._jetstream_fault())}. `{command('cluster')} logs` has more; "
                           f"the stores in {self.folder} may be those of a cluster with other nodes") from None
 
     def _jetstream_fault(self) -> str:
@@ -390,7 +391,7 @@ def create(folder: str, nodes: list[Node], own_session: bool = True, seeds: int 
         running = [n for n in Cluster.load(folder).nodes if n.alive()]
         if running:
             raise Problem(f"a cluster with {count(len(running), 'node')} runs already in {folder}: end it with "
-                          "`deploy/cluster stop`, or start a second one with --dir FOLDER --port 0")
+                          f"`{command('cluster')} stop`, or start a second one with --dir FOLDER --port 0")
     elif set(os.listdir(folder)) - {"lock"}:
         raise Problem(f"{folder} has files that are no cluster's: name an empty or a new folder")
     for node in nodes:

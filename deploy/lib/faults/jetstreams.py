@@ -4,10 +4,11 @@ from dataclasses import dataclass
 
 from .address import FAILURES, Address, connect
 from .jetstream.groups import members
+from .layout import manual
 from .pages import fetch
 
 REMEDY = ("They are not one JetStream cluster of Troupe nodes, as far as their /jsz shows, and Troupe joins none of nats-server: "
-          "docs/guides/rolling-upgrade.md has the steps")
+          f"{manual('docs/guides/rolling-upgrade.md')} has the steps")
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ from .actors import ACTORS
 from .address import Address, parse
 from .cluster import CLUSTERS, NODES_MAX, super_names
 from .disk.store import FILES
+from .layout import manual
 from .text import Problem, plain
 from .workload import CHUNK_BYTES, CHUNKS, JETSTREAM_RATE, MESSAGES_MAX, Load
 
@@ -213,7 +214,7 @@ def parse_file(path: str) -> dict[str, Any]:
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as e:
         raise Problem(f"{plain(path)} is no TOML: {plain(str(e))}") from None
     if not table:
-        raise Problem(f"{plain(path)} is empty: docs/guides/cluster-tools.md has an example")
+        raise Problem(f"{plain(path)} is empty: {manual('docs/guides/cluster-tools.md')} has an example")
     return table
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Protocol
 
-from . import pages, quorum
+from . import layout, pages, quorum
 from .address import FAILURES, Address, connect
 from .cluster import Cluster, Node, is_nats_server
 from .expectations import Event
@@ -69,7 +69,7 @@ class LocalUpgrade:
                           f"Name Troupe as the --server of {node.name}")
         if node.jetstream and not node.alive() and is_nats_server(node.server) and not is_nats_server(server):
             raise Problem(f"nothing was changed: {node.name} is a stopped member of nats-server's JetStream cluster, which Troupe cannot join. "
-                          "docs/guides/moving-from-nats-server.md has the steps")
+                          f"{layout.manual('docs/guides/moving-from-nats-server.md')} has the steps")
         try:
             done = subprocess.run([server, "-t", "-c", self.cluster.config_file(node)], stdin=subprocess.DEVNULL, text=True,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=TRY_SECONDS, errors="replace")
@@ -98,7 +98,7 @@ class LocalUpgrade:
     def way_back(self, done: list[str]) -> str:
         same = len(set(self.before.values())) == 1
         servers = list(self.before.values())[:1] if same else list(self.before.values())
-        return (f"deploy/rolling-upgrade --repair --dir {self.cluster.folder}" + "".join(f" --server {s}" for s in servers)
+        return (f"{layout.command('rolling-upgrade')} --repair --dir {self.cluster.folder}" + "".join(f" --server {s}" for s in servers)
                 + ("\n(the binary was replaced in its place: put the old one back first)" if self.before == self.after else ""))
 
 
@@ -142,7 +142,7 @@ def refuse_second_jetstream(nodes: Upgradable, repair: bool) -> None:
         if name in found and not nodes.becomes_troupe(name):
             if peers := [other for other in found if other != name and found[name].replicates_with(found[other])]:
                 raise Problem(f"nothing was changed, because {name} replicates with {', '.join(peers)} by Troupe's protocol, which "
-                              "nats-server does not speak. docs/guides/moving-from-nats-server.md has the way back")
+                              f"nats-server does not speak. {layout.manual('docs/guides/moving-from-nats-server.md')} has the way back")
         others = sharing(name, found)
         if others and not (repair and found[name].of_troupe) and nodes.becomes_troupe(name):
             hint = ". If the new version is nats-server, say --to-nats-server" if isinstance(nodes, OwnUpgrade) else ""

@@ -7,6 +7,7 @@ from functools import partial
 from waiting import Timeout, wait_until
 
 from ..address import FAILURES, Address, connect
+from ..layout import command
 from ..scenario import Fault
 from ..text import Problem, note
 from ..workload import FLOW_SECONDS, Load, Workload
@@ -56,7 +57,7 @@ class Trials:
             with contextlib.suppress(Unavailable):
                 self.delete(trial, 0)
             raise Problem(f"the stream for the workload {trial.key} cannot be created: {e}. A node has to have JetStream for this account; "
-                          "`deploy/cluster --jetstream` starts such a cluster") from None
+                          f"`{command('cluster')} --jetstream` starts such a cluster") from None
         self.running.append(trial)
         self.workload.add(trial.members())
 
