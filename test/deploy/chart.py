@@ -4,7 +4,7 @@ import json
 from dataclasses import dataclass
 
 # Of the values from which RECORDED was taken.
-VALUES_SHA256 = "c7b819e8c9298104bb7308a1793e7071261456ca8cc66308f2d8a74a0f48cd24"
+VALUES_SHA256 = "d37112b12f5dc651d2bbd21ac3275d512653c8067bd9c6e69caa8660de4117a0"
 PID_FILE, CONFIG_FILE, VOLUME = "/var/run/nats/nats.pid", "/etc/nats-config/nats.conf", "/data"
 PORT, MONITOR_PORT = 4222, 8222
 

@@ -7,6 +7,11 @@ import unittest
 import tree
 from rules import Rules
 
+# The messages, alert rules and shipped files of release 0.1.0 name these pages; the last one specifies its stores.
+MOVED = {f"docs/{name}.md" for name in ("cluster-tools", "jetstream-faults", "kubernetes", "moving-from-nats-server", "regions",
+                                        "replicas", "rolling-upgrade", "systemd", "storage-format")}
+PARTS = ("docs/guides", "docs/reference", "docs/internals")
+
 
 def prose(page):
     return re.sub(r"^ *```.*?^ *```$", "", tree.read(page), flags=re.M | re.S)
@@ -32,21 +37,43 @@ def pages():
     return [path for path in tree.files() if path.endswith(".md")]
 
 
+def mentions():
+    """(file, page, anchor) wherever a file names a page by its path from the root."""
+    return [(path, *found) for path in tree.texts() for found in re.findall(r"(?<![\w/])(docs/[\w/-]+\.md)#?([\w-]*)", tree.read(path))]
+
+
+def is_dead(path, anchor):
+    return not (tree.ROOT / path).exists() or (anchor and anchor not in anchors(path))
+
+
 class Manual(Rules):
     def test_links_lead_to_files_and_headings(self):
         found = [(page, *link) for page in pages() for link in links(page)]
-        self.assertIn(("README.md", "docs/guides/clusters.md", "jetstream"), found)
-        self.none([f"{page}: {path}#{anchor}" for page, path, anchor in found
-                   if not (tree.ROOT / path).exists() or (anchor and anchor not in anchors(path))], "no such file or heading")
+        self.assertTrue([path for page, path, anchor in found if page == "README.md" and path.startswith(PARTS) and anchor])
+        self.none([f"{page}: {path}#{anchor}" for page, path, anchor in found if is_dead(path, anchor)], "no such file or heading")
 
     def test_pages_that_programs_and_comments_name_exist(self):
-        self.none([f"{path}: {page}" for path in tree.texts() for page in re.findall(r"(?<![\w/])docs/[\w-]+\.md", tree.read(path))
-                   if not (tree.ROOT / page).is_file()], "no such page")
+        self.none({f"{path}: {page}#{anchor}" for path, page, anchor in mentions() if is_dead(page, anchor)}, "no such page or heading")
 
-    def test_the_readme_leads_to_every_page(self):
-        linked = {path for page in ("README.md", "docs/architecture.md") for path, _ in links(page)}
-        self.none({page for page in pages() if page.startswith("docs/")} - linked - {"docs/README.md"},
-                  "add it to the README's table of pages")
+    def test_the_indexes_lead_to_every_page(self):
+        self.assertIn("docs/README.md", dict(links("README.md")))
+        listed = set(dict(links("docs/README.md")))
+        for index in listed & {f"{part}/README.md" for part in PARTS}:
+            listed |= set(dict(links(index)))
+        manual = {page.relative_to(tree.ROOT).as_posix() for page in tree.ROOT.glob("docs/**/*.md")}
+        self.none(manual - listed - MOVED - {"docs/README.md"}, "link it from docs/README.md or from its folder's README")
+
+    def test_pages_that_a_release_names_forward_to_their_new_place(self):
+        for page in MOVED:
+            with self.subTest(page):
+                self.assertEqual(len(tree.read(page).splitlines()), 3)
+                self.assertIn(links(page)[0][0], [f"{part}/{os.path.basename(page)}" for part in PARTS])
+                if page.endswith("/replicas.md"):
+                    self.assertIn("watching-it", anchors(page))
+
+    def test_nothing_refers_to_a_forwarding_page(self):
+        references = mentions() + [(page, *link) for page in pages() for link in links(page)]
+        self.none({f"{path}: {page}" for path, page, _ in references if page in MOVED}, "name the page's new place")
 
     def test_the_readme_repeats_only_rows_of_the_bench_page(self):
         self.none(set(first_table("README.md")) - set(first_table("bench/README.md")), "not among the first rows of bench/README.md")

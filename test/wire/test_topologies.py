@@ -10,7 +10,7 @@ from harness import Server, free_port
 from harness.cluster_case import ClusterCase
 from harness.jetstream import Asker
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/guides"
 LOGIN = {"user": "app", "pass": "change-me"}
 
 
