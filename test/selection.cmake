@@ -38,6 +38,8 @@ troupe_list(TROUPE_THOROUGH wire tokens_keycloak tokens_kubernetes ui_login)
 troupe_list(TROUPE_THOROUGH service package scenes)
 troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas backup_long)
 troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster troubles)
+troupe_list(TROUPE_THOROUGH clients examples)
+troupe_list(TROUPE_THOROUGH deploy container)
 troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
 
 # CI under the address sanitizer: hostile input, links, stores, replicas, stops.

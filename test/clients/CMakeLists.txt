@@ -6,7 +6,7 @@ if(NOT Python3_Interpreter_FOUND)
   return()
 endif()
 
-foreach(kind IN ITEMS node python go cli tools browser scenes replicas roles tokens)
+foreach(kind IN ITEMS node python go cli tools browser scenes replicas roles tokens examples)
   add_test(NAME clients.${kind}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> ${kind})
   set_tests_properties(clients.${kind} PROPERTIES TIMEOUT 300 LABELS clients SKIP_RETURN_CODE 77 COST ${TROUPE_LONG_TEST})
@@ -15,7 +15,7 @@ foreach(kind IN ITEMS node python go cli tools browser scenes replicas roles tok
   endif()
 endforeach()
 # These build what they need on the first run.
-set_tests_properties(clients.cli clients.tools clients.scenes clients.replicas clients.roles clients.tokens PROPERTIES TIMEOUT 900)
+set_tests_properties(clients.cli clients.tools clients.scenes clients.replicas clients.roles clients.tokens clients.examples PROPERTIES TIMEOUT 900)
 
 foreach(form IN ITEMS short long)
   add_test(NAME clients.backup_${form}

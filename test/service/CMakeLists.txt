@@ -24,8 +24,9 @@ foreach(path IN LISTS service_modules)
   troupe_after_go_server(service.${name} ${path})
 endforeach()
 
-# Packs everything once, and starts three machines.
-set_tests_properties(service.package PROPERTIES TIMEOUT 300 COST ${TROUPE_LONG_TEST})
+# Packs everything once, bootstraps a Debian at its first run, and starts five machines.
+set_tests_properties(service.package PROPERTIES TIMEOUT 1200 COST ${TROUPE_LONG_TEST})
+set_tests_properties(service.docs PROPERTIES TIMEOUT 300) # one page after the other
 set_tests_properties(service.bench PROPERTIES TIMEOUT 300) # servers under valgrind
 
 troupe_select_tests()
