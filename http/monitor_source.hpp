@@ -95,8 +95,10 @@ public:
                           std::chrono::nanoseconds /*timeout*/, const reply_handler& then) {
     then(error{errc::not_found, {}});
   }
-  /// Also servers behind gateways and leaf nodes, and those that have just gone.
+  /// The servers with JetStream behind routes and gateways.
   virtual std::vector<observe::jetstream_peer> jetstream_peers() { return {}; }
+  /// Names of the servers behind leaf connections with a second JetStream in this domain.
+  virtual std::vector<std::string> second_jetstreams() { return {}; }
   virtual observe::migration_progress migration() { return {}; }
   virtual bool is_removed_from_jetstream() { return false; }
   /// Logins refused because their accounts are not pinned.

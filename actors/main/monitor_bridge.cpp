@@ -326,6 +326,11 @@ std::vector<observe::jetstream_peer> monitor_bridge::jetstream_peers() {
   return service ? service->peers().jetstream_peers() : std::vector<observe::jetstream_peer>{};
 }
 
+std::vector<std::string> monitor_bridge::second_jetstreams() {
+  const auto service = std::dynamic_pointer_cast<system_service>(node_.context().events);
+  return service ? service->peers().second_jetstreams() : std::vector<std::string>{};
+}
+
 observe::migration_progress monitor_bridge::migration() {
   const auto own = node_.migration();
   return own ? own->progress() : observe::migration_progress{};

@@ -37,6 +37,7 @@ public:
   void ask_system(const std::string& subject, const std::string& body,
                   std::chrono::nanoseconds timeout, const reply_handler& then) override;
   std::vector<observe::jetstream_peer> jetstream_peers() override;
+  std::vector<std::string> second_jetstreams() override;
   observe::migration_progress migration() override;
   bool is_removed_from_jetstream() override;
   /// When these options take effect. Any thread.

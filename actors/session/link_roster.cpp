@@ -6,6 +6,7 @@
 #include "actors/observe/logger.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/peer/route_url.hpp"
+#include "protocol/raft/names.hpp"
 
 namespace troupe {
 namespace {
@@ -76,6 +77,12 @@ void link_roster::set_members(const raft::membership& members) {
   if (known_.members == members) return;
   known_.members = members;
   recount(std::move(lock));
+}
+
+bool link_roster::has_member(const std::string& server_name) const {
+  const raft::node_id id = raft::node_id_of(server_name);
+  const std::lock_guard lock(mutex_);
+  return known_.members.contains(id);
 }
 
 void link_roster::set_uplink(bool is_extended) {

@@ -26,6 +26,7 @@ public:
   void set_gateways(link_tally tally);
   /// Of the meta group.
   void set_members(const raft::membership& members);
+  bool has_member(const std::string& server_name) const;
   /// A hub has admitted this server's remote in the system account.
   void set_uplink(bool is_extended);
   /// Nothing: the server has gone.

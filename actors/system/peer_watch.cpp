@@ -55,7 +55,7 @@ void peer_watch::on_word(const routing::internal_message& m) {
   const bool is_new = remote_.heard(word->server_id, client_->place().now());
   servers_ = static_cast<int64_t>(remote_.servers());
   if (remote_.knows(word->server_id) && note_jetstream(*word) && !is_new) on_new_server_();
-  warn_of_second_jetstream(*word);
+  if (remote_.knows(word->server_id)) note_second_jetstream(*word);
   if (!word->account.empty() && context_->accounts->find(word->account)) {
     remote_.set(*word);
     settle(word->account);
@@ -77,25 +77,24 @@ bool peer_watch::note_jetstream(const remote_word& word) {
   return context_->census()->hides_jetstream != was_hidden;
 }
 
-/// The roster reports the servers behind routes and gateways.
-void peer_watch::warn_of_second_jetstream(const remote_word& word) {
+std::vector<std::string> peer_watch::second_jetstreams() const {
+  std::unique_lock lock(behind_leafs_mutex_);
+  std::vector<std::string> names = behind_leafs_.names();
+  lock.unlock();
+  // A server may have joined since its last message.
+  std::erase_if(names, [&](const std::string& name) { return context_->roster.has_member(name); });
+  return names;
+}
+
+void peer_watch::note_second_jetstream(const remote_word& word) {
   const nanos now = client_->place().now();
   const node_policy_ptr policy = context_->policy();
-  if (!word.jetstream || now < warn_again_ || !policy->options->jetstream) return;
-  // A leaf node with a domain of its own is a separate JetStream by design.
-  if (word.domain != policy->options->js.domain) return;
-  // Most servers of another cluster have no gateway connection to this very one.
-  const config::server_options& options = *policy->options;
-  if ((options.leafnodes.port == 0 && options.leafnodes.remotes.empty())
-      || std::ranges::count(options.gateway.gateways, word.cluster,
-                            &config::remote_gateway_options::name)
-             != 0)
-    return;
   const link_census_ptr census = context_->census();
-  if (std::ranges::count(census->jetstream_peers, word.server_id,
-                         &observe::jetstream_peer::server_id)
-      != 0)
-    return;
+  const cluster_view_ptr view = context_->cluster();
+  const leaf_jetstreams::local_view here{*policy->options, *census, view->name,
+                                         context_->roster.has_member(word.server_name)};
+  const std::lock_guard lock(behind_leafs_mutex_);
+  if (!behind_leafs_.heard(word, here, now) || now < warn_again_) return;
   warn_again_ = now + 1min;
   log::error("JetStream is enabled both here and on server {}, which has neither a route nor a "
              "gateway to this one. Streams are NOT replicated. Give each side of a leaf "
@@ -115,6 +114,8 @@ void peer_watch::forget(const std::string& server_id) {
   for (const std::string& account : had)
     settle(account);
   context_->roster.set_announced(server_id, std::nullopt);
+  const std::lock_guard lock(behind_leafs_mutex_);
+  behind_leafs_.forget(server_id);
 }
 
 void peer_watch::sweep(nanos now) {

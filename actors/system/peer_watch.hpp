@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "actors/routing/internal_client.hpp"
 #include "actors/session/node_context.hpp"
 #include "actors/session/session_messages.hpp"
+#include "actors/system/leaf_jetstreams.hpp"
 #include "actors/system/remote_sessions.hpp"
 
 namespace troupe {
@@ -55,6 +57,8 @@ public:
   std::vector<observe::jetstream_peer> jetstream_peers() const {
     return context_->census()->jetstream_peers;
   }
+  /// Any thread. See `leaf_jetstreams`.
+  std::vector<std::string> second_jetstreams() const;
 
 private:
   struct poll {
@@ -66,7 +70,7 @@ private:
 
   void on_word(const routing::internal_message& m);
   bool note_jetstream(const remote_word& word);
-  void warn_of_second_jetstream(const remote_word& word);
+  void note_second_jetstream(const remote_word& word);
   void on_end(const routing::internal_message& m);
   void on_count(const routing::internal_message& m);
   void forget(const std::string& server_id);
@@ -87,6 +91,8 @@ private:
   uint64_t last_poll_ = 0;
   timer late_;
   nanos warn_again_{};
+  mutable std::mutex behind_leafs_mutex_;
+  leaf_jetstreams behind_leafs_;
 };
 
 } // namespace troupe

@@ -36,7 +36,7 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"second_jetstream", "critical", "",
      "Give each server a `server_name`, a system account, the same JetStream domain and the same "
      "release of Troupe. Or back up the streams of all servers but one, and remove `jetstream` or "
-     "`-js` there."},
+     "`-js` there. Across a leaf connection, give each side its own domain instead."},
     {"cluster_conflict", "critical", "",
      "They never merge. Remove the routes between them, or back up the streams of one, start its "
      "servers with empty stores, and restore."},

@@ -328,10 +328,21 @@ private:
         .link = peer.name;
   }
 
+  void check_leaf_jetstreams(const observe::jetstream_snapshot& all) {
+    // A server that lags behind its meta group may not know all members.
+    if (all.is_clustered() && !all.meta->counts_as_current) return;
+    for (const std::string& name : node_.second_jetstreams)
+      add(kind::second_jetstream, "JetStream also runs on " + go_quote(name),
+          "streams are not replicated: that server is behind a leaf connection, has the same "
+          "domain, and keeps streams of its own. Give each side a jetstream { domain } of its own")
+          .link = name;
+  }
+
   void check_jetstream(const observe::jetstream_snapshot& all) {
     const process_facts& p = node_.process;
     for (const observe::jetstream_peer& peer : node_.jetstream_peers)
       check_jetstream_peer(peer);
+    check_leaf_jetstreams(all);
     if (p.disk_bytes > 0 && p.disk_free_bytes < std::max(p.disk_bytes / 20, all.headroom * 3 / 2))
       add(kind::storage_low, "The disk of the store is nearly full",
           all.directory + " has " + format_bytes(static_cast<double>(p.disk_free_bytes))

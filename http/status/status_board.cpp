@@ -50,6 +50,7 @@ survey status_board::take_survey(observe::wall_time now) {
   s.cluster_name = cluster.name;
   s.links = link_states(cluster, leafs, gateways);
   s.jetstream_peers = source_.jetstream_peers();
+  s.second_jetstreams = source_.second_jetstreams();
   s.migration = source_.migration();
   s.is_removed = source_.is_removed_from_jetstream();
   s.jetstream = ask([&] {

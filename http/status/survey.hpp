@@ -27,6 +27,7 @@ struct survey {
   std::string cluster_name;
   std::vector<link_state> links;
   std::vector<observe::jetstream_peer> jetstream_peers; // behind routes and gateways
+  std::vector<std::string> second_jetstreams;           // behind leaf connections
   observe::migration_progress migration;
   observe::actor_snapshot actors;
   observe::jetstream_snapshot_ptr jetstream; // with busy consumers; nullptr: it is off

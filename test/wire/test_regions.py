@@ -155,7 +155,7 @@ class Extension(Moves):
         edge[0].server.wait_log("this side has a JetStream of its own")
         self.make(hub[0], "S", num_replicas=2)
         self.assertEqual([self.at(side[0]).store("s.a") for side in (hub, edge)], [1, 1])
-        self.assertEqual([node.problems() for node in hub + edge], [[]] * 4)
+        self.assertEqual({kind for node in hub + edge for kind in node.problems()} - {"second_jetstream"}, set())
         self.assertTrue(self.at(edge[0]).api("STREAM.DELETE.S")["success"])
         for node in edge:
             node.stop()

@@ -83,6 +83,20 @@ class SecondJetStream(StatusCase):
         self.node([one], name="two", more=self.jetstream("b"))
         self.assertIn("domains do not separate", self.problem(one, "second_jetstream")["reason"])
 
+    def test_of_a_leaf_node_in_the_same_domain(self) -> None:
+        system = "accounts { SYS { users: [{user: s, password: p}] } }\nsystem_account: SYS\n"
+        hub = self.start(config=f'server_name: hub\n{system}{self.jetstream()}\nleafnodes {{ listen: "127.0.0.1:-1" }}', monitor=True)
+        config = f'server_name: edge\n{system}leafnodes {{ remotes: [{remote(hub, "account: SYS", login="s:p")}] }}\n'
+        edge = Server(config=config + self.jetstream(), monitor=True)
+        self.addCleanup(edge.kill)
+        for server, other in ((hub, "edge"), (edge, "hub")):
+            found = self.problem(server, "second_jetstream")
+            self.assertEqual(found["link"], other)
+            self.assertIn("behind a leaf connection", found["reason"])
+        edge.kill()
+        self.start(config=config + self.jetstream("edge"))
+        wait_until(lambda: problems(hub, "second_jetstream", "resolved"), "the end of the problem")
+
     def test_of_a_leaf_node_is_none(self) -> None:
         system = "accounts { SYS { users: [{user: s, password: p}] } }\nsystem_account: SYS\n"
         hub = self.node(more=system + self.jetstream("hub") + '\nleafnodes { listen: "127.0.0.1:-1" }', monitor=True)

@@ -1,0 +1,58 @@
+#include "actors/system/leaf_jetstreams.hpp"
+
+#include <algorithm>
+#include <cstddef>
+
+namespace troupe {
+namespace {
+
+/// A leaf node that extends its hub is heard before it is a member of the meta group. This is a
+/// little less than the interval of STATSZ.
+constexpr std::chrono::seconds leaf_join_grace{8};
+/// Further servers are listed as these are corrected.
+constexpr std::size_t most_leaf_jetstreams = 64;
+constexpr std::size_t longest_leaf_server_name = 256;
+
+bool is_behind_leaf_connection(const remote_word& word, const leaf_jetstreams::local_view& here) {
+  const config::server_options& options = here.options;
+  if (options.leafnodes.port == 0 && options.leafnodes.remotes.empty()) return false;
+  if (!word.cluster.empty() && word.cluster == here.cluster) return false;
+  // Most servers of another cluster have no gateway connection to this very one.
+  if (here.census.gateways.contains(word.cluster)) return false;
+  return std::ranges::none_of(options.gateway.gateways,
+                              [&](const auto& one) { return one.name == word.cluster; })
+         && std::ranges::none_of(here.census.jetstream_peers,
+                                 [&](const auto& one) { return one.server_id == word.server_id; });
+}
+
+} // namespace
+
+bool leaf_jetstreams::heard(const remote_word& word, const local_view& here,
+                            std::chrono::nanoseconds now) {
+  const std::string name = word.server_name.substr(0, longest_leaf_server_name);
+  // A leaf node with a domain of its own is a separate JetStream by design.
+  const bool is_in_domain =
+      word.jetstream && here.options.jetstream && word.domain == here.options.js.domain;
+  if (!is_in_domain || here.sender_is_member || !is_behind_leaf_connection(word, here)) {
+    servers_.erase(name);
+    return false;
+  }
+  if (servers_.size() >= most_leaf_jetstreams && !servers_.contains(name)) return false;
+  server& known = servers_[name];
+  if (known.id != word.server_id) known = server{word.server_id, now, false};
+  known.is_confirmed = !can_replicate(here.options) || now - known.since >= leaf_join_grace;
+  return known.is_confirmed;
+}
+
+void leaf_jetstreams::forget(std::string_view server_id) {
+  std::erase_if(servers_, [&](const auto& one) { return one.second.id == server_id; });
+}
+
+std::vector<std::string> leaf_jetstreams::names() const {
+  std::vector<std::string> out;
+  for (const auto& [name, known] : servers_)
+    if (known.is_confirmed) out.push_back(name);
+  return out;
+}
+
+} // namespace troupe
