@@ -59,15 +59,15 @@ def empty_root(package: str) -> str:
     """The root folder of a minimal Debian of this machine's release, with systemd and the package's dependencies."""
     depends = subprocess.check_output(["dpkg-deb", "--field", package, "Depends"], text=True)
     names = ["systemd", "dbus", *(entry.split()[0] for entry in depends.split(","))]
-    sources = [path for name in ("sources.list", "sources.list.d/debian.sources") for path in glob.glob(f"/etc/apt/{name}")]
 
     def bootstrap(folder: str) -> None:
-        subprocess.run(["mmdebstrap", "--variant=minbase", "--include=" + ",".join(names),
-                        platform.freedesktop_os_release()["VERSION_CODENAME"], folder, *sources], check=True, stdin=subprocess.DEVNULL)
+        subprocess.run(["bash", "-euo", "pipefail", "-c", 'source "$0"; work=$1; bootstrap "${@:2}"', f"{TREE}/deploy/claims/lib.sh", folder,
+                        platform.freedesktop_os_release()["VERSION_CODENAME"], f"{folder}/root", "--variant=minbase",
+                        "--include=" + ",".join(names)], check=True, stdin=subprocess.DEVNULL)
 
     with tempfile.NamedTemporaryFile(buffering=0) as key:
         key.write(depends.encode())
-        return installed(cache("empty-root", key.name, "/etc/debian_version"), bootstrap)
+        return os.path.join(installed(cache("empty-root", key.name, "/etc/debian_version"), bootstrap), "root")
 
 
 def changes(machine: Machine) -> set[str]:
