@@ -8,6 +8,7 @@
 #include "config/duration.hpp"
 #include "config/load_context.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/service_url.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
@@ -179,14 +180,14 @@ void check_account_names(load_context& ctx, const std::string&, const value& v) 
 }
 void leaf_seed(load_context& ctx, const std::string&, const value& v) {
   auto s = ctx.text(v);
-  if (!s) return;
+  if (!s || ml_dsa_role(*s, post_quantum_form::seed) == nkey_role::user) return;
   auto seed = decode_nkey_seed(*s);
   if (!seed || seed->role != nkey_role::user) // the NATS server shows the seed
     ctx.error(v, "Remote leafnode nkey is not a valid seed");
 }
 void leaf_key(load_context& ctx, const std::string&, const value& v) {
   auto s = ctx.text(v);
-  if (s && !is_public_nkey(*s, nkey_role::user))
+  if (s && public_key_role(*s) != nkey_role::user)
     ctx.error(v, "Not a valid public nkey for leafnode authorization");
 }
 /// Users of leaf nodes, or of routes, which have none.

@@ -6,6 +6,7 @@
 #include "config/load_context.hpp"
 #include "config/option_paths.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/text.hpp"
 
 #include <algorithm>
@@ -19,9 +20,13 @@ namespace {
 
 /// Errors quote a wrong key, and a seed is easily pasted where its public key belongs.
 void hide_seeds(std::string& text) {
-  for (size_t at = text.find('S'); at != std::string::npos; at = text.find('S', at + 1))
-    if (decode_nkey_seed(std::string_view(text).substr(at, nkey_seed_chars)))
-      text.replace(at, nkey_seed_chars, "[a seed, which is secret: write its public key]");
+  constexpr const char* hidden = "[a seed, which is secret: write its public key]";
+  for (size_t at = text.find('S'); at != std::string::npos; at = text.find('S', at + 1)) {
+    const std::string_view rest = std::string_view(text).substr(at);
+    if (decode_nkey_seed(rest.substr(0, nkey_seed_chars))) text.replace(at, nkey_seed_chars, hidden);
+    else if (read_post_quantum_key(rest.substr(0, post_quantum_seed_chars)))
+      text.replace(at, post_quantum_seed_chars, hidden);
+  }
 }
 
 } // namespace

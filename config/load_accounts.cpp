@@ -91,7 +91,7 @@ void load_account_field(load_context& ctx, const option_row& row, const std::str
   auto name = row.name();
   if (name == "nkey") {
     auto s = v.get<std::string>();
-    if (s && is_public_nkey(*s, nkey_role::account)) out.nkey = *s;
+    if (s && public_key_role(*s) == nkey_role::account) out.nkey = *s;
     else
       ctx.error(v, "Not a valid public nkey for an account: "
                        + (s ? go_quote(*s) : "'" + show(v) + "'"));

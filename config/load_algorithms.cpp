@@ -29,7 +29,7 @@ bool holds_keys(const option_row& row, bool operator_mode) {
 }
 
 result<void> check_key_or_jwt(const load_context& ctx, const std::string& text) {
-  if (std::ranges::count(text, '.') != 2) return check_not_post_quantum(text);
+  if (std::ranges::count(text, '.') != 2) return check_key_supported(text);
   return check_jwt_algorithm(text, ctx.options.allowed_algorithms);
 }
 
@@ -41,7 +41,7 @@ bool has_unusable_text(const load_context& ctx, const value& v) {
       if (has_unusable_text(ctx, entry)) return true;
   if (const auto* entries = v.get<map>())
     for (const auto& [key, entry] : *entries)
-      if (!check_not_post_quantum(key) || has_unusable_text(ctx, entry)) return true;
+      if (!check_key_supported(key) || has_unusable_text(ctx, entry)) return true;
   return false;
 }
 
@@ -54,7 +54,7 @@ void check_keys_in_option(load_context& ctx, std::string_view option, const valu
       check_keys_in_option(ctx, option, entry, at);
   } else if (const auto* entries = v.get<map>()) {
     for (const auto& [key, entry] : *entries) {
-      report_unusable(ctx, entry, option, check_not_post_quantum(key));
+      report_unusable(ctx, entry, option, check_key_supported(key));
       check_keys_in_option(ctx, option, entry, entry);
     }
   }
@@ -88,7 +88,7 @@ void load_allowed_algorithms(load_context& ctx, const value& v) {
   };
   allowed.clear();
   for (const std::string& given : load_text_list(ctx, v, "allowed_algorithms")) {
-    if (const auto name = canonical_algorithm(given)) allow(*name);
+    if (const auto one = find_algorithm(given)) allow(algorithm_name(*one));
     else
       ctx.error(v, "unsupported algorithm " + go_quote(given)
                        + " in allowed_algorithms (it is ed25519-nkey, ed25519, ML-DSA-44, "
@@ -98,7 +98,7 @@ void load_allowed_algorithms(load_context& ctx, const value& v) {
   if (allowed.empty())
     return ctx.error(v, "allowed_algorithms cannot be empty (without the option all are allowed)");
   if (std::ranges::count(allowed, legacy_algorithm) > 0) allow(nkey_algorithm);
-  if (std::ranges::count(allowed, nkey_algorithm) == 0)
+  if (std::ranges::count(allowed, nkey_algorithm) == 0 && !has_ml_dsa())
     ctx.error(v, "allowed_algorithms: " + post_quantum_refusal(allowed.front()).context
                      + ", and add \"ed25519-nkey\" to the list");
 }
@@ -115,7 +115,7 @@ void check_leaf_credentials(load_context& ctx, const value& at, const std::strin
   // A file that cannot be read now may be there when the remote is dialed.
   const auto text = ctx.read_file(path);
   if (!text) return;
-  result<void> usable = check_not_post_quantum(find_decorated_seed(*text).value_or(""));
+  result<void> usable = check_key_supported(find_decorated_seed(*text).value_or(""));
   if (usable) usable = check_jwt_algorithm(find_decorated_jwt(*text).value_or(""), {});
   report_unusable(ctx, at, "credentials " + go_quote(path), usable);
 }

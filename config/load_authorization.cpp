@@ -46,7 +46,7 @@ bool load_callout_field(load_context& ctx, auth_callout_options& out, std::strin
     if (!s->empty()) out.account = *s;
   } else if (name == "issuer") {
     out.issuer = *s;
-    if (is_public_nkey(*s, nkey_role::account)) return true;
+    if (public_key_role(*s) == nkey_role::account) return true;
     ctx.error(v, "Expected callout user to be a valid public account nkey, got " + go_quote(*s));
     return false;
   } else {
@@ -160,7 +160,7 @@ void load_proxies(load_context& ctx, const value& v) {
       for (auto& [name, x] : *proxy) {
         auto s = ctx.known("proxy", name, x) ? ctx.text(x) : nullptr;
         if (!s) continue;
-        if (decode_public_nkey(*s)) ctx.options.trusted_proxies.push_back(*s);
+        if (public_key_role(*s)) ctx.options.trusted_proxies.push_back(*s);
         else ctx.error(x, "invalid proxy key " + go_quote(*s));
       }
     }

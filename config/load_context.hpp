@@ -107,9 +107,9 @@ bool load_operators(load_context& ctx, std::string_view name, const value& v);
 void finish_operators(load_context& ctx);
 /// The allowed_algorithms option -> options.allowed_algorithms.
 void load_allowed_algorithms(load_context& ctx, const value& v);
-/// Refuses a file's post-quantum keys, and JWTs that allowed_algorithms excludes. After all options.
+/// Refuses a file's unsupported keys, and JWTs that allowed_algorithms excludes. After all options.
 void check_key_algorithms(load_context& ctx, const value& root);
-/// Refuses a leaf remote's credentials file that is post-quantum.
+/// Refuses a leaf remote's credentials file with unsupported keys.
 void check_leaf_credentials(load_context& ctx, const value& at, const std::string& path);
 /// Whom a tls block is for. Servers of a cluster are known by their URLs, clients are not.
 enum class tls_user : uint8_t { clients, servers };

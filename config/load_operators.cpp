@@ -8,6 +8,7 @@
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/auth/operator_validity.hpp"
+#include "protocol/auth/post_quantum.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -73,7 +74,7 @@ void load_trusted_keys(load_context& ctx, const value& v) {
   auto& keys = ctx.options.operators.trusted_keys;
   keys = load_texts(ctx, v, "trusted");
   for (const std::string& key : keys) {
-    if (!is_public_nkey(key, nkey_role::operator_))
+    if (public_key_role(key) != nkey_role::operator_)
       ctx.error(v, "trust key " + go_quote(key) + " required to be a valid public operator nkey");
   }
   if (keys.empty() && ctx.out.errors.empty()) ctx.error(v, "trusted names no key: everybody could connect");
@@ -191,7 +192,7 @@ void load_resolver(load_context& ctx, const value& v) {
 
 void load_preloaded_account(load_context& ctx, const value& at, const std::string& key,
                             const std::string& token) {
-  const auto claims = decode_account_jwt(token);
+  const auto claims = preview_account_jwt(token);
   if (!claims) return ctx.error(at, "invalid account JWT");
   if (claims->data.subject != key)
     return ctx.error(at, "preload account error for " + go_quote(key) + ": jwt subject "
@@ -209,7 +210,7 @@ void load_preload(load_context& ctx, const value& v) {
   ctx.options.operators.resolver.preload.clear();
   for (auto& [key, entry] : *m) {
     if (auto token = entry.get<std::string>())
-      load_preloaded_account(ctx, entry, key, *token);
+      load_preloaded_account(ctx, entry, nkey_id(key), *token);
     else
       ctx.error(entry, "preload map value should be a string JWT");
   }
@@ -257,11 +258,23 @@ namespace {
 
 result<void> check_sentinel(const std::string& sentinel) {
   if (sentinel.empty()) return {};
-  const auto user = decode_user_jwt(sentinel);
+  const auto user = preview_user_jwt(sentinel);
   if (!user) return bad("default sentinel JWT not valid");
   // A user of a scoped key may get it from the key's template.
   const bool scoped = !user->issuer_account.empty() && user->limits == user_permission_limits{};
   if (!user->limits.bearer && !scoped) return bad("default sentinel must be a bearer token");
+  return {};
+}
+
+/// The loader cannot verify these: the operator may stand later in the file.
+result<void> check_ml_dsa_preloads(const resolver_options& resolver, const key_directory& known) {
+  if (known.empty()) return {};
+  for (const auto& [key, token] : resolver.preload) {
+    const auto claims = preview_account_jwt(token);
+    if (!claims || !known.contains(claims->data.issuer)) continue;
+    if (const auto fine = verify_previewed(token, claims->data, known); !fine)
+      return bad("preload account error for " + go_quote(key) + ": " + fine.error().context);
+  }
   return {};
 }
 
@@ -331,13 +344,14 @@ result<void> validate_operators(const server_options& o, std::string_view versio
   const auto ours = parse_asserted_version(version.substr(0, version.find('-')));
   for (auto& c : claims) {
     if (auto ok = check_version(c, ours ? *ours : asserted_version{}); !ok) return ok;
+    if (auto ok = check_ml_dsa_preloads(operators.resolver, c.ml_dsa_keys); !ok) return ok;
     for (const std::string& key : c.trusted_keys())
-      if (!is_public_nkey(key, nkey_role::operator_))
+      if (!is_nkey_id(key, nkey_role::operator_))
         return bad("trusted Keys " + go_quote(key)
                    + " are required to be a valid public operator nkey");
   }
   for (const std::string& key : operators.pinned_accounts)
-    if (!is_public_nkey(key, nkey_role::account))
+    if (!is_nkey_id(key, nkey_role::account))
       return bad("pinned account key " + go_quote(key) + " is not a valid public account nkey");
   if (operators.resolver.kind == resolver_kind::url && !operators.resolver.preload.empty())
     return bad("resolver preloads only available for writeable resolver types MEM/DIR/CACHE_DIR");

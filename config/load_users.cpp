@@ -64,7 +64,7 @@ std::optional<user_options> load_user(load_context& ctx, const value& entry) {
     ctx.error(first, "User entry requires a user");
   } else if (user.nkey.empty()) {
     return user;
-  } else if (!is_public_nkey(user.nkey, nkey_role::user)) {
+  } else if (public_key_role(user.nkey) != nkey_role::user) {
     ctx.error(nkey_at ? *nkey_at : first, "Not a valid public nkey for a user");
   } else if (!user.name.empty() || !user.password.empty()) {
     ctx.error(nkey_at ? *nkey_at : first, "Nkey users do not take usernames or passwords");

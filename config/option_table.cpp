@@ -88,7 +88,7 @@ constexpr option_row top[] = {
      "", &o::max_control_line, any_min, int32_max},
     {"", "max_connect_line", integer, "max_control_line", live, built,
      "Bytes of the longest CONNECT. The default is 64KB at least with an operator, a callout, "
-     "an issuer or ML-DSA in "
+     "an issuer, an ML-DSA key or ML-DSA in "
      "allowed_algorithms, unless max_control_line is below 4096. Other servers get 16 times max_control_line at least.",
      "", &o::max_connect_line, 0, int32_max},
     {"", "max_payload", integer, "1MB", live, built, "Bytes of the largest message.", "",
@@ -135,7 +135,7 @@ constexpr option_row top[] = {
      "Troupe only: roles, logins by token, the monitoring login and the audit log.", "identity"},
     {"", "allowed_algorithms", text_or_list, "all", live, built,
      "Algorithms of JWTs and keys: ed25519-nkey; ed25519, which also allows JWTs with that older name; ML-DSA-44, "
-     "ML-DSA-65, ML-DSA-87. The list must allow Ed25519: Troupe refuses post-quantum keys."},
+     "ML-DSA-65, ML-DSA-87. ML-DSA needs OpenSSL 3.5 or newer; without it the list must allow Ed25519."},
     {"", "no_auth_user", text, "", live, built, "User of clients that present nothing.", "",
      &o::no_auth_user},
     {"", "system_account system", text, "$SYS", restart, built, "Name of the system account."},

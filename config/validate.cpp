@@ -6,6 +6,7 @@
 #include "config/log_options.hpp"
 #include "config/trace_filter.hpp"
 #include "config/version.hpp"
+#include "protocol/auth/algorithms.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/subject/subject.hpp"
@@ -76,7 +77,7 @@ result<void> validate_default_domains(const server_options& o) {
     const bool known =
         name == global_account
         || std::any_of(o.accounts.begin(), o.accounts.end(), [&name = name](auto& a) { return a.name == name; });
-    if (o.operators.enabled() && !is_public_nkey(name, nkey_role::account))
+    if (o.operators.enabled() && !is_nkey_id(name, nkey_role::account))
       return bad("default_js_domain contains account name " + go_quote(name)
                  + ", which is not a valid public account nkey");
     if (!o.operators.enabled() && !known)
@@ -148,8 +149,11 @@ result<void> validate(const server_options& o, const server_options* running) {
   validate_values(o, found);
   check(validate_no_auth_user(o, o.no_auth_user), found);
   for (auto& key : o.trusted_proxies)
-    if (!decode_public_nkey(key))
+    if (!public_key_role(key))
       found.push_back("proxy trusted key " + go_quote(key) + " is invalid");
+  if (const auto& callout = o.authorization.callout)
+    if (const auto allowed = check_key_allowed(o.allowed_algorithms, callout->issuer); !allowed)
+      found.push_back("auth_callout issuer: " + allowed.error().context);
   check(validate_operators(o, compatible_version), found);
   const auto in_use = running ? running->operators.jwts : std::vector<std::string>{};
   check(validate_operator_times(o.operators, in_use, unix_seconds_now()), found);

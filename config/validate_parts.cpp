@@ -83,11 +83,11 @@ result<void> check_leaf_accounts(const server_options& o) {
   if (!leaf.users.empty())
     return bad("operator mode does not allow specifying users in leafnode config");
   for (auto& remote : leaf.remotes)
-    if (!is_public_nkey(remote.account, nkey_role::account))
+    if (!is_nkey_id(remote.account, nkey_role::account))
       return bad("operator mode requires account nkeys in remotes. Please add an `account` key to each "
                  "remote in your `leafnodes` section, to assign it to an account. Each account value "
                  "should be a 56 character public key, starting with the letter 'A'");
-  if (leaf.port != 0 && !leaf.account.empty() && !is_public_nkey(leaf.account, nkey_role::account))
+  if (leaf.port != 0 && !leaf.account.empty() && !is_nkey_id(leaf.account, nkey_role::account))
     return bad("operator mode and non account nkeys are incompatible");
   return {};
 }

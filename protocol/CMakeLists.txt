@@ -1,5 +1,5 @@
 # Grammar: values and functions. simdjson reads JSON, libsodium signs, zlib and libcrypto serve WebSocket.
-# cjose verifies the tokens of issuers.
+# cjose verifies the tokens of issuers. libcrypto also brings ML-DSA.
 find_library(CJOSE cjose REQUIRED)
 find_library(SIMDJSON simdjson REQUIRED)
 find_library(SODIUM sodium REQUIRED)

@@ -68,6 +68,9 @@ struct stored_jwt {
   generic_claims claims;
 
   jwt_version version() const { return {text, claims.data.issued_at}; }
+  bool is_trusted(const operator_trust& trust) const {
+    return trust.trusts(claims.data.issuer) && verify_previewed(text, claims.data, trust.ml_dsa_keys);
+  }
 };
 
 /// Nothing if the file is missing or holds no JWT. Errors: `io_failed`.
@@ -76,7 +79,7 @@ result<std::optional<stored_jwt>> read_jwt_file(const std::string& path) {
   if (!text && text.error().code == errc::io_failed) return text.error();
   std::optional<stored_jwt> out;
   if (text)
-    if (auto claims = decode_generic_jwt(*text)) out = stored_jwt{std::move(*text), std::move(*claims)};
+    if (auto claims = preview_generic_jwt(*text)) out = stored_jwt{std::move(*text), std::move(*claims)};
   return out;
 }
 
@@ -85,7 +88,7 @@ result<std::optional<stored_jwt>> read_jwt_file(const std::string& path) {
 bool keeps_out(const stored_jwt& tombstone, int64_t issued_at, const operator_trust& trust) {
   const claims_data& data = tombstone.claims.data;
   return deletion_covers(data.issued_at, issued_at)
-         && (trust.trusts(data.issuer) || data.issued_at <= observe::wall_seconds());
+         && (tombstone.is_trusted(trust) || data.issued_at <= observe::wall_seconds());
 }
 
 /// Another process never sees half of it.
@@ -155,7 +158,7 @@ result<void> directory_source::scan() {
   for (const auto& file : files) {
     const std::string name = file.path().filename().string();
     const std::string key = name.substr(0, name.find('.'));
-    if (!is_public_nkey(key, nkey_role::account)) continue;
+    if (!is_nkey_id(key, nkey_role::account)) continue;
     const std::string path = options_.dir + "/" + name;
     if (path == path_of(key)) touch(key);
     else if (path == tombstone_of(key)) deleted_.insert(key);
@@ -179,7 +182,7 @@ void directory_source::forget(const std::string& key) {
 }
 
 result<std::string> directory_source::fetch(const std::string& key) {
-  if (!is_public_nkey(key, nkey_role::account))
+  if (!is_nkey_id(key, nkey_role::account))
     return error{errc::malformed, "will only fetch valid account keys"};
   std::lock_guard lock(mutex_);
   if (auto it = entries_.find(key); it != entries_.end() && it->second.expires_s != 0
@@ -205,9 +208,9 @@ result<void> directory_source::make_room_for(const std::string& key) {
 
 result<jwt_verdict> directory_source::save(const std::string& key, const std::string& jwt,
                                            jwt_origin origin, const operator_trust& trust) {
-  if (!is_public_nkey(key, nkey_role::account)) return error{errc::malformed, "invalid public key"};
+  if (!is_nkey_id(key, nkey_role::account)) return error{errc::malformed, "invalid public key"};
   if (jwt.empty()) return error{errc::malformed, "invalid JWT"};
-  const auto newer = decode_generic_jwt(jwt);
+  const auto newer = decode_generic_jwt(jwt, trust.ml_dsa_keys);
   if (!newer) return newer.error();
   if (newer->data.subject != key)
     return error{errc::malformed, "jwt subject nkey and provided nkey do not match"};
@@ -217,7 +220,7 @@ result<jwt_verdict> directory_source::save(const std::string& key, const std::st
   if (!stored) return stored.error();
   const std::optional<stored_jwt>& held = *stored;
   std::vector<hash> replaced;
-  if (held && held->claims.data.subject == key && trust.trusts(held->claims.data.issuer)) {
+  if (held && held->claims.data.subject == key && held->is_trusted(trust)) {
     const jwt_verdict verdict = order_jwts(held->version(), offered, origin);
     if (verdict != jwt_verdict::taken) return verdict;
     if (held->claims.data.issued_at == offered.issued_at) {
@@ -256,13 +259,13 @@ result<void> directory_source::write_tombstone(const std::string& key, jwt_versi
 result<bool> directory_source::remove(const std::string& key, jwt_version request, const operator_trust& trust) {
   if (!may_delete())
     return error{errc::unauthorized, "store is not set up to for delete"};
-  if (!is_public_nkey(key, nkey_role::account)) return error{errc::malformed, "invalid public key"};
+  if (!is_nkey_id(key, nkey_role::account)) return error{errc::malformed, "invalid public key"};
   std::lock_guard lock(mutex_);
   const std::string path = path_of(key);
   const auto stored = read_jwt_file(path);
   if (!stored) return stored.error();
   if (const std::optional<stored_jwt>& held = *stored;
-      held && trust.trusts(held->claims.data.issuer) && !deletion_covers(request.issued_at, held->claims.data.issued_at))
+      held && held->is_trusted(trust) && !deletion_covers(request.issued_at, held->claims.data.issued_at))
     return false;
   if (!is_cache() && !options_.hard_delete)
     if (auto ok = write_tombstone(key, request); !ok) return ok.error();

@@ -10,7 +10,7 @@ class algorithm_guard final : public authenticator_wrapper {
 public:
   algorithm_guard(std::shared_ptr<const authenticator> inner, const config::server_options& options)
       : authenticator_wrapper(std::move(inner)), allowed_(options.allowed_algorithms),
-        reads_jwts_(options.operators.enabled()), allows_legacy_(check_algorithm(allowed_, true)) {}
+        reads_jwts_(options.operators.enabled()) {}
 
   auth_decision check(const login_request& request) const override {
     if (reads_jwts_)
@@ -28,12 +28,13 @@ public:
 private:
   /// After a callout the JWT that the client showed is not the one that its rules come from.
   bool excludes(const user_rules& user) const {
-    if (allows_legacy_) return false;
-    return user.legacy_algorithm || (user.by_callout && !check_jwt_algorithm(user.jwt, allowed_));
+    if (allowed_.empty() || (!user.by_callout && user.jwt.empty())) return false;
+    return !allows_algorithm(allowed_, user.algorithm)
+           || (user.by_callout && !check_jwt_algorithm(user.jwt, allowed_));
   }
 
   algorithm_list allowed_;
-  bool reads_jwts_, allows_legacy_;
+  bool reads_jwts_;
 };
 
 } // namespace

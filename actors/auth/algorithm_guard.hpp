@@ -1,4 +1,4 @@
-// Holds logins and sessions to `allowed_algorithms`, and refuses post-quantum JWTs with the reason.
+// Holds logins and sessions to `allowed_algorithms`, and refuses unsupported JWTs with the reason.
 //
 // It stands in front of the authenticator, so that a refused JWT never counts as a missing one and
 // gets in as `default_sentinel`. Pure and immutable.

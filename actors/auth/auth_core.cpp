@@ -63,6 +63,7 @@ public:
         single_pass_(o.authorization.pass),
         token_(o.authorization.token),
         no_auth_user_(o.no_auth_user),
+        algorithms_(o.allowed_algorithms),
         global_is_open_(guards_only_system_account(o, system_account)),
         proxy_required_(o.authorization.proxy_required),
         tls_map_(o.tls && o.tls->verify_and_map),
@@ -91,7 +92,7 @@ public:
 
   auth_decision check(const login_request& q) const override {
     if (!required_) return auth_decision::accept(anonymous_, shown_name(q.who));
-    if (const auto usable = check_not_post_quantum(q.who.nkey); !usable)
+    if (const auto usable = check_key_supported(q.who.nkey); !usable)
       return auth_decision::refuse(usable.error().context);
     std::string shown = shown_name(q.who);
     const bool silent = q.who.user.empty() && q.who.pass.empty() && q.who.auth_token.empty()
@@ -130,6 +131,7 @@ public:
     if (user.name.empty()) return global_is_open_ ? anonymous_ : nullptr;
     user_rules_ptr now;
     if (!user.nkey.empty()) {
+      if (user.nkey != no_auth_user_ && !check_key_allowed(algorithms_, user.nkey)) return nullptr;
       if (auto it = nkeys_.find(user.nkey); it != nkeys_.end()) now = it->second.rules;
     } else if (auto it = users_.find(user.name); it != users_.end()) {
       now = it->second.rules;
@@ -190,7 +192,7 @@ private:
     if (!u.roles.empty()) {
       const auto rights = roles.compile(u.roles); // the loader refuses unknown ones
       rules->roles = rights ? *rights : std::make_shared<const role_rights>();
-      rules->identity = (u.nkey.empty() ? "user:" : "nkey:") + rules->name;
+      rules->identity = u.nkey.empty() ? "user:" + u.name : "nkey:" + nkey_id(u.nkey);
     }
     entry e{std::move(rules), u.password, u.allowed_connection_types,
             u.proxy_required || proxy_required_, u.password.empty() && may_be_named(o, u)};
@@ -223,13 +225,15 @@ private:
   auth_decision check_nkey(const std::string& nkey, const login_request& q, bool unsigned_too,
                            std::string shown) const {
     // Also of those whom nobody knows: they cost the same.
-    const bool right = unsigned_too || (!q.who.sig.empty() && signed_nonce(nkey, q.who.sig, q.nonce));
+    const bool right = unsigned_too || signed_nonce(nkey, q);
     auto it = nkeys_.find(nkey);
     if (it == nkeys_.end()) return auth_decision::refuse("unknown nkey", std::move(shown));
     auth_decision d = admit(it->second, q, nkey);
     if (d.what == auth_decision::outcome::accepted && !right)
       d = auth_decision::refuse(q.who.sig.empty() ? "Signature missing" : "Signature not verified",
                                 std::move(shown));
+    if (const auto allowed = check_key_allowed(algorithms_, nkey); !allowed && !unsigned_too)
+      d = auth_decision::refuse(allowed.error().context, nkey);
     d.known = nkey;
     return d;
   }
@@ -303,6 +307,7 @@ private:
 
   std::unordered_map<std::string, entry> users_, nkeys_;
   std::string single_user_, single_pass_, token_, no_auth_user_;
+  algorithm_list algorithms_;
   unsigned dearest_hash_ = 0;  // the cost of it; 0: all passwords are plain
   user_rules_ptr single_rules_;
   user_rules_ptr anonymous_ = std::make_shared<user_rules>();

@@ -72,7 +72,7 @@ struct user_rules {
   /// Whether a service answers logins in this account, and whether this is one or is a user.
   callout_part callout = callout_part::none;
   bool by_callout = false;  // a service let it in
-  bool legacy_algorithm = false;  // of its user JWT, see claims_data
+  signature_algorithm algorithm = signature_algorithm::ed25519;  // of its user JWT, if it has one
   bool proxy_required = false;
 
   /// Sets `permissions` and `listed`, if there are any.

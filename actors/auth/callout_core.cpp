@@ -10,6 +10,7 @@
 #include "actors/auth/token_user.hpp"
 #include "protocol/auth/claims_check.hpp"
 #include "protocol/auth/jwt.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/headers.hpp"
 
@@ -76,7 +77,7 @@ result<authorization_response_claims> asked_login::read(std::string_view answer)
     opened = std::move(*text);
     answer = opened;
   }
-  auto claims = decode_authorization_response_jwt(answer);
+  auto claims = decode_authorization_response_jwt(answer, terms->ml_dsa_keys());
   if (!claims) return claims.error();
   if (const claim_faults faults = check_claims(*claims, now_s()); !faults.empty())
     return bad("authorization response had validation errors: " + faults.front());
@@ -110,10 +111,10 @@ auth_decision asked_login::finished(auth_decision d, const std::string& name) co
 auth_decision asked_login::judge(std::string_view answer) const {
   auto response = read(answer);
   if (!response) return refuse(response.error().context);
-  auto user = decode_user_jwt(response->jwt);
+  auto user = preview_user_jwt(response->jwt);
   if (!user) return refuse(user.error().context);
-  const bool is_legacy = response->data.legacy_algorithm || user->data.legacy_algorithm;
-  if (auto allowed = check_algorithm(algorithms, is_legacy); !allowed) return refuse(allowed.error().context);
+  for (const signature_algorithm used : {response->data.algorithm, user->data.algorithm})
+    if (auto allowed = check_algorithm(algorithms, used); !allowed) return refuse(allowed.error().context);
   if (proxy_missing || (user->limits.proxy_required && login.proxy_key.empty()))
     return finished(refuse_for_proxy(shown), shown);
   if (const claim_faults faults = check_claims(*user, now_s(), zones); !faults.empty())
@@ -122,7 +123,7 @@ auth_decision asked_login::judge(std::string_view answer) const {
     return refuse("Expected authorized user of " + go_quote(user_key) + " but got "
                   + go_quote(user->data.subject) + " on account " + go_quote(terms->account));
   const std::string name = user->data.name.empty() ? shown : user->data.name;
-  return finished(terms->place(std::move(*user), login), name);
+  return finished(terms->place(std::move(*user), response->jwt, login), name);
 }
 
 authorization_request_claims describe(const callout_terms& terms, const callout_environment& env,
@@ -154,11 +155,25 @@ authorization_request_claims describe(const callout_terms& terms, const callout_
   return c;
 }
 
+/// Ed25519 where possible, so that older services keep working under an ML-DSA operator.
+result<const key_signer*> request_signer(const callout_terms& terms, const callout_environment& env) {
+  if (!terms.wants_ml_dsa && allows_algorithm(env.algorithms, signature_algorithm::ed25519))
+    return env.keys->identity_for(signature_algorithm::ed25519);
+  if (!env.ml_dsa) return error{errc::unauthorized, "its service needs ML-DSA: add one to allowed_algorithms"};
+  return env.keys->identity_for(*env.ml_dsa);
+}
+
 } // namespace
 
 auth_decision ask_service(std::shared_ptr<const callout_terms> terms,
                           const callout_environment& env, const login_request& login,
                           const auth_decision& before) {
+  const auto found = request_signer(*terms, env);
+  if (!found)
+    return auth_decision::refuse("Auth callout not available for account " + go_quote(terms->account) + ": "
+                                   + found.error().context,
+                                 before.shown);
+  const key_signer& signer = **found;
   auto asked = std::make_shared<asked_login>();
   asked->keys = env.keys;
   asked->now_s = env.now_s;
@@ -166,18 +181,20 @@ auth_decision ask_service(std::shared_ptr<const callout_terms> terms,
   asked->algorithms = env.algorithms;
   asked->login = login;
   asked->user_key = nkey_pair::generate(nkey_role::user).public_key();
-  asked->server_id = env.server.id;
+  asked->server_id = signer.id();
   asked->shown = before.shown;
   asked->proxy_missing = before.reason == closed_reason::proxy_required;
 
   authorization_request_claims claims = describe(*terms, env, login, before);
   claims.user_nkey = asked->user_key;
+  claims.server.id = signer.id();
+  if (is_ml_dsa(signer.algorithm())) claims.server.public_key = signer.public_key();
   auto question = std::make_shared<service_question>();
   question->account = terms->account;
   if (before.user) question->account_before = before.user->account;
   question->subject = std::string(callout_subject);
   question->within = env.timeout;
-  question->body = encode_authorization_request(claims, env.keys->identity, env.now_s());
+  question->body = encode_authorization_request(claims, signer, env.now_s());
   if (!terms->xkey.empty()) {
     auto sealed = env.keys->sealing.seal(question->body, terms->xkey);
     if (!sealed)
@@ -283,20 +300,28 @@ public:
                const callout_environment& env)
       : known(accounts_of(o, system_account)),
         digest(digest_of_inputs(o)),
-        issuer_(o.authorization.callout->issuer),
+        issuer_(nkey_id(o.authorization.callout->issuer)),
         now_s_(env.now_s),
         zones_(env.zones) {
     account = o.authorization.callout->account;
     subject = issuer_;
     xkey = o.authorization.callout->xkey;
+    if (is_ml_dsa(algorithm_of_key(issuer_))) issuer_key_.emplace(issuer_, o.authorization.callout->issuer);
+    const auto& users = o.authorization.callout->auth_users;
+    const auto is_ml_dsa_user = [](const std::string& name) {
+      return ml_dsa_role(name, post_quantum_form::public_key) == nkey_role::user;
+    };
+    wants_ml_dsa = !issuer_key_.empty() || (!users.empty() && std::ranges::all_of(users, is_ml_dsa_user));
   }
+
+  const key_directory& ml_dsa_keys() const override { return issuer_key_; }
 
   result<void> check_signer(const authorization_response_claims& answer) const override {
     if (answer.data.issuer == issuer_) return {};
     return error{errc::unauthorized, "auth callout signing key is unknown"};
   }
 
-  auth_decision place(user_claims user, const login_request& login) const override {
+  auth_decision place(user_claims user, const std::string& token, const login_request& login) const override {
     const std::string here = "on account " + go_quote(account);
     if (!user.issuer_account.empty())
       return auth_decision::refuse("error non operator mode account " + go_quote(account)
@@ -304,6 +329,8 @@ public:
     if (user.data.issuer != issuer_)
       return auth_decision::refuse("wrong issuer for auth callout response " + here + ", expected "
                                    + go_quote(issuer_) + " got " + go_quote(user.data.issuer));
+    if (auto verified = verify_previewed(token, user.data, issuer_key_); !verified)
+      return auth_decision::refuse(verified.error().context);
     const auto target = known.find(user.data.audience);
     if (target == known.end())
       return auth_decision::refuse("no valid account " + go_quote(user.data.audience)
@@ -323,7 +350,8 @@ public:
   const std::string digest;
 
 private:
-  const std::string issuer_;
+  const std::string issuer_;  // its ID
+  key_directory issuer_key_;  // empty for Ed25519
   const std::function<int64_t()> now_s_;
   const zone_offset zones_;
 };

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "actors/auth/auth_core.hpp"
+#include "actors/auth/node_keys.hpp"
 #include "protocol/auth/claims.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/auth/user_limits.hpp"
@@ -25,12 +26,6 @@ namespace troupe {
 inline constexpr std::string_view callout_subject = "$SYS.REQ.USER.AUTH";
 inline constexpr std::string_view callout_replies = "$SYS._INBOX.>";
 
-/// The private keys of a node: what it signs with as itself, and what others seal messages for.
-struct node_keys {
-  nkey_pair identity;
-  curve_key sealing;
-};
-
 /// What asking needs of the node.
 struct callout_environment {
   std::shared_ptr<const node_keys> keys;
@@ -39,21 +34,26 @@ struct callout_environment {
   std::function<int64_t()> now_s;  // wall clock
   zone_offset zones;
   std::vector<std::string> algorithms;  // allowed_algorithms
+  std::optional<signature_algorithm> ml_dsa;  // for requests that need it; nothing: none is allowed
 };
 
 /// What the configuration, or an account of operator mode, lays down for its callout.
 class callout_terms {
 public:
   virtual ~callout_terms() = default;
+  /// Those that an answer may be signed with.
+  virtual const key_directory& ml_dsa_keys() const = 0;
   /// Whether an answer is signed by whom it should be. Errors say why not.
   virtual result<void> check_signer(const authorization_response_claims& answer) const = 0;
   /// The rules of the user that the service described, or why there are none; may be deferred.
-  virtual auth_decision place(user_claims user, const login_request& login) const = 0;
+  /// `user` is a preview of `token`, which has to be verified here.
+  virtual auth_decision place(user_claims user, const std::string& token, const login_request& login) const = 0;
 
   std::string account;  // where the service listens
-  std::string subject;  // of the request: a public key
+  std::string subject;  // of the request: the ID of a key
   std::string xkey;     // empty: nothing is sealed
   std::string jwt;      // the user's, where that is not what CONNECT said
+  bool wants_ml_dsa = false;  // the service's own keys show that it reads such requests
 };
 
 /// The question for a login. `before`: what is known without the service; its name is the one that

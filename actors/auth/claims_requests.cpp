@@ -5,6 +5,7 @@
 #include "protocol/auth/claims_check.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/auth/post_quantum.hpp"
 
 namespace troupe {
 
@@ -49,7 +50,7 @@ claims_answer claims_requests::offer(const std::string& jwt, const std::optional
   const std::string failed = here.words("resulted in error");
   if (jwt.empty() && !here.directory)
     return claims_answer::failed(key.value_or("n/a"), "jwt update error", "request body is empty");
-  auto claims = decode_account_jwt(jwt);
+  auto claims = preview_account_jwt(jwt);
   if (!claims)
     return claims_answer::failed(here.is_full() ? "n/a" : key.value_or("n/a"), failed, claims.error().context);
   const std::string& subject = claims->data.subject;
@@ -72,7 +73,9 @@ claims_answer claims_requests::offer(const std::string& jwt, const std::optional
     return claims_answer::failed(subject, invalid, mappings.error().context);
   if (!trust->trusts(issuer))
     return claims_answer::failed(subject, failed, "jwt not signed by a trusted operator");
-  if (auto allowed = check_algorithm(trust->algorithms, claims->data.legacy_algorithm); !allowed)
+  if (auto verified = verify_previewed(jwt, claims->data, trust->ml_dsa_keys); !verified)
+    return claims_answer::failed(subject, failed, verified.error().context);
+  if (auto allowed = check_algorithm(trust->algorithms, claims->data.algorithm); !allowed)
     return claims_answer::failed(subject, failed, allowed.error().context);
   if (auto valid = accounts_->check_issuer(issuer); !valid)
     return claims_answer::failed(subject, failed, valid.error().context);
@@ -107,16 +110,16 @@ result<void> claims_requests::check_deletion(const generic_claims& request, expi
   const auto trust = accounts_->trust();
   const claims_data& data = request.data;
   const int64_t now_s = accounts_->environment().now_s();
-  if (data.subject != data.issuer) return refuse("not self signed");
+  if (nkey_id(data.subject) != data.issuer) return refuse("not self signed");
   if (!trust->trusts(data.issuer)) return refuse("not trusted");
   if (auto valid = accounts_->check_issuer(data.issuer); !valid) return valid;
-  if (auto allowed = check_algorithm(trust->algorithms, data.legacy_algorithm); !allowed) return allowed;
+  if (auto allowed = check_algorithm(trust->algorithms, data.algorithm); !allowed) return allowed;
   if (data.not_before > now_s) return refuse("delete claim is not yet valid");
   if (expired == expired_jwt::refused && data.expires > 0 && now_s >= data.expires)
     return refuse("delete claim is expired");
   if (!request.lists_accounts) return refuse("malformed request");
   for (const std::string& account : request.accounts) {
-    if (!is_public_nkey(account, nkey_role::account)) return refuse("malformed request");
+    if (!is_nkey_id(account, nkey_role::account)) return refuse("malformed request");
     if (account == trust->system_account) return refuse("not allowed to delete system account");
   }
   return {};
@@ -131,7 +134,7 @@ result<bool> claims_requests::remove_one(directory_source& directory, const std:
 
 claims_answer claims_requests::remove(const std::string& token) {
   std::lock_guard one_at_a_time(changing_);
-  const auto claims = decode_generic_jwt(token);
+  const auto claims = decode_generic_jwt(token, accounts_->trust()->ml_dsa_keys);
   const std::string who = claims ? claims->data.subject : std::string();
   const auto directory = now().directory;
   std::string why;
@@ -158,7 +161,7 @@ claims_answer claims_requests::remove(const std::string& token) {
 
 result<std::string> claims_requests::lookup(const std::string& key) {
   const auto directory = now().directory;
-  if (!directory || !is_public_nkey(key, nkey_role::account)) return std::string();
+  if (!directory || !is_nkey_id(key, nkey_role::account)) return std::string();
   auto jwt = directory->fetch(key);
   if (!jwt && jwt.error().code == errc::not_found) return std::string();
   return jwt;
@@ -172,7 +175,8 @@ std::vector<std::string> claims_requests::pack(std::string_view contents) {
     if (auto jwt = directory->fetch(key); jwt && !jwt->empty()) lines.push_back(key + '|' + *jwt);
   if (contents.empty()) return lines;  // not a server: `nsc pull` takes every line for an account
   for (const auto& [key, token] : directory->tombstones())
-    if (const auto request = decode_generic_jwt(token); request && check_deletion(*request, expired_jwt::accepted))
+    if (const auto request = decode_generic_jwt(token, accounts_->trust()->ml_dsa_keys);
+        request && check_deletion(*request, expired_jwt::accepted))
       lines.push_back(deletion_mark + key + '|' + token);
   return lines;
 }
@@ -185,7 +189,7 @@ std::string claims_requests::contents_hash() const {
 
 result<void> claims_requests::merge_deletion(const std::string& key, const std::string& token) {
   std::lock_guard one_at_a_time(changing_);
-  const auto request = decode_generic_jwt(token);
+  const auto request = decode_generic_jwt(token, accounts_->trust()->ml_dsa_keys);
   if (!request) return request.error();
   if (auto valid = check_deletion(*request, expired_jwt::accepted); !valid) return valid;
   if (std::ranges::count(request->accounts, key) == 0)
@@ -205,7 +209,7 @@ result<void> claims_requests::merge_line(std::string_view line) {
   const bool is_deletion = line.starts_with(deletion_mark);
   if (is_deletion) line.remove_prefix(1);
   const std::string key(line.substr(0, line.find('|')));
-  if (key.size() == line.size() || !is_public_nkey(key, nkey_role::account))
+  if (key.size() == line.size() || !is_nkey_id(key, nkey_role::account))
     return error{errc::malformed, "a line is not of the form <account key>|<JWT>"};
   const std::string token(line.substr(key.size() + 1));
   std::string why;

@@ -155,11 +155,11 @@ claim_faults account_faults(const account_claims& claims, int64_t now_s, expired
 result<operator_account_ptr> read_operator_account(std::string jwt, std::string_view key,
                                                    const operator_trust& trust, int64_t now_s,
                                                    expired_jwt expired) {
-  auto claims = decode_account_jwt(jwt);
+  auto claims = decode_account_jwt(jwt, trust.ml_dsa_keys);
   if (!claims) return claims.error();
   if (!trust.trusts(claims->data.issuer))
     return error{errc::unauthorized, "Account JWT not signed by trusted operator"};
-  if (auto allowed = check_algorithm(trust.algorithms, claims->data.legacy_algorithm); !allowed)
+  if (auto allowed = check_algorithm(trust.algorithms, claims->data.algorithm); !allowed)
     return allowed.error();
   if (const claim_faults faults = account_faults(*claims, now_s, expired); !faults.empty())
     return error{errc::unauthorized, "account validation failed: " + faults.front()};
@@ -179,6 +179,7 @@ operator_account_ptr provisional_system_account(const operator_trust& trust) {
   auto account = std::make_shared<operator_account>();
   account->claims.data.subject = trust.system_account;
   account->claims.data.issuer = *trust.keys.begin();
+  account->strict = !trust.ml_dsa_keys.empty() || is_ml_dsa(algorithm_of_key(trust.system_account));
   account_claim_limits& limits = account->claims.limits;
   limits.subscriptions = limits.payload = limits.connections = limits.leafnodes = no_limit;
   account->implied_exports = system_exports(account->claims);

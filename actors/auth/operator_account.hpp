@@ -48,7 +48,8 @@ result<operator_account_ptr> read_operator_account(std::string jwt, std::string_
 /// The faults of the claims now, or at their end if they have expired and that is accepted.
 claim_faults account_faults(const account_claims& claims, int64_t now_s, expired_jwt expired);
 
-/// The system account before its token is pushed: its own key signs its users.
+/// The system account before its token is pushed: its own key signs its users. With ML-DSA it has
+/// no signer, since an ID is no key, and the missing token may replace an Ed25519 key.
 operator_account_ptr provisional_system_account(const operator_trust& trust);
 
 /// The permissions that claims list; nothing if they restrict nothing.

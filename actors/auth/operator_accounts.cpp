@@ -145,17 +145,19 @@ result<operator_account_ptr> operator_accounts::read_from_source(const std::stri
   auto account = jwt ? read(std::move(*jwt), key, expired_jwt::refused)
                      : result<operator_account_ptr>(jwt.error());
   if (account || key != trusted->system_account || !from->may_begin_empty() || had_system_jwt_) return account;
+  const operator_account_ptr provisional = provisional_system_account(*trusted);
   env_.log_warning("System account " + key + " is not in the resolver (" + account.error().context
-                   + "): until it is pushed, users signed by its own key may log in");
-  return provisional_system_account(*trusted);
+                   + (provisional->strict ? "): it admits no users; add its JWT to resolver_preload"
+                                          : "): until it is pushed, users signed by its own key may log in"));
+  return provisional;
 }
 
 /// Verified claims, at hand or from the source; not announced. A push, deletion or reload during
 /// the fetch may have outdated its result, which is then fetched again.
 result<operator_account_ptr> operator_accounts::load(const std::string& key) {
   constexpr int most_attempts = 8;
-  if (auto usable = check_not_post_quantum(key); !usable) return usable.error();
-  if (!is_public_nkey(key, nkey_role::account))
+  if (auto usable = check_key_supported(key); !usable) return usable.error();
+  if (!is_nkey_id(key, nkey_role::account))
     return error{errc::malformed, "will only fetch valid account keys"};
   for (int attempt = 0; attempt < most_attempts; ++attempt) {
     std::unique_lock lock(mutex_);
@@ -272,7 +274,7 @@ void operator_accounts::look_again_at(const std::string& key, account_source& be
   if (!jwt) return remove(key);
   // An entry that did not change must not undo a push. If it is newer, its key was not trusted before.
   const auto held = issued_at(key);
-  const auto entry = decode_generic_jwt(*jwt);
+  const auto entry = decode_generic_jwt(*jwt, trust()->ml_dsa_keys);
   if (!before.may_wait() && !before.may_begin_empty() && held && entry && entry->data.issued_at <= *held)
     if (const auto old = before.fetch(key); old && *old == *jwt) return;
   if (auto done = update(key, std::move(*jwt)); !done)
@@ -288,7 +290,7 @@ void operator_accounts::apply_trust() {
       const std::string& issuer = e.account->claims.data.issuer;
       if (!trust_->trusts(issuer)) {
         untrusted.push_back(key);
-      } else if (!check_algorithm(trust_->algorithms, e.account->claims.data.legacy_algorithm)) {
+      } else if (!e.account->jwt.empty() && !allows_algorithm(trust_->algorithms, e.account->claims.data.algorithm)) {
         excluded.push_back(key);
       } else if (!e.account->jwt.empty()
                  && (e.account->strict != trust_->strict(issuer) || e.account->algorithms != trust_->algorithms)) {

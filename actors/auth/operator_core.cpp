@@ -26,7 +26,7 @@ result<void> apply_account(const operator_account& account, user_claims& user, i
   const auto refuse = [](std::string why) { return error{errc::unauthorized, std::move(why)}; };
   if (!account.may_sign(user.data.issuer))
     return refuse("User JWT issuer " + go_quote(user.data.issuer) + " is not known"
-                  + (user.data.issuer == account.key()
+                  + (user.data.issuer == account.claims.identity()
                        ? ": under strict_signing_key_usage, sign the user with a signing key" : ""));
   if (const user_scope* scope = account.scope_of(user.data.issuer)) {
     if (!states_nothing(user.limits))
@@ -42,8 +42,10 @@ result<void> apply_account(const operator_account& account, user_claims& user, i
 }
 
 /// A login needs a valid operator as well; an open session outlasts the operator's expiry.
+/// Every login passes here, so a session's `jwt` is verified, and a preview of it is enough later.
 result<void> apply_account_at_login(const operator_accounts& accounts, const operator_account& account,
-                                    user_claims& user) {
+                                    user_claims& user, std::string_view token) {
+  if (auto verified = verify_previewed(token, user.data, account.claims.ml_dsa_keys); !verified) return verified;
   if (auto trusted = accounts.check_issuer(account.claims.data.issuer); !trusted) return trusted;
   return apply_account(account, user, accounts.environment().now_s());
 }
@@ -61,9 +63,11 @@ std::shared_ptr<user_rules> make_rules(operator_account_ptr account, const user_
 /// What a signing key gives is settled when it lets a user in: with another scope, or without one that it had, it
 /// is another key.
 bool scope_changed(const user_rules& user, const operator_account& now) {
-  if (user.issuer_key.empty() || !user.as_of) return false;
-  const user_scope* before = user.as_of->scope_of(user.issuer_key);
-  const user_scope* after = now.scope_of(user.issuer_key);
+  if (!user.as_of) return false;
+  // The subject of an account with a `public_key` may be a signing key.
+  const std::string& signer = user.issuer_key.empty() ? user.account : user.issuer_key;
+  const user_scope* before = user.as_of->scope_of(signer);
+  const user_scope* after = now.scope_of(signer);
   return before && after ? *before != *after : before != after;
 }
 
@@ -91,7 +95,11 @@ public:
     account = subject = asked_->key();
     xkey = asked_->claims.authorization.xkey;
     jwt = std::move(users_jwt);
+    wants_ml_dsa = std::ranges::all_of(asked_->claims.authorization.auth_users,
+                                       [](const std::string& id) { return is_ml_dsa(algorithm_of_key(id)); });
   }
+
+  const key_directory& ml_dsa_keys() const override { return asked_->claims.ml_dsa_keys; }
 
   result<void> check_signer(const authorization_response_claims& answer) const override {
     const auto refuse = [](std::string why) { return error{errc::unauthorized, std::move(why)}; };
@@ -99,30 +107,33 @@ public:
       return refuse("auth callout response issuer account " + go_quote(answer.issuer_account)
                     + " is not the callout account");
     const operator_account_ptr now = accounts_->find(account);
+    const std::string& identity = asked_->claims.identity();
     if (!now || now->claims.signing_keys != asked_->claims.signing_keys
-        || now->may_sign(account) != asked_->may_sign(account))
+        || now->may_sign(identity) != asked_->may_sign(identity))
       return refuse("the signers of the auth callout account changed during the login");
     const std::string& signer = answer.data.issuer;
-    if (signer != account && !now->may_sign(signer)) return refuse("auth callout signing key is unknown");
+    if (signer != account && answer.issuer_account.empty() && is_ml_dsa(answer.data.algorithm))
+      return refuse("auth callout response signed by " + go_quote(signer) + " must set issuer_account");
+    if (signer != identity && !now->may_sign(signer)) return refuse("auth callout signing key is unknown");
     if (!now->claims.may_sign_unscoped(signer, now->strict))
       return refuse("auth callout signing key is unknown: sign the response with an unscoped signing key");
     return {};
   }
 
-  auth_decision place(user_claims user, const login_request& login) const override {
+  auth_decision place(user_claims user, const std::string& token, const login_request& login) const override {
     const std::string target = user.account();
     if (target != account && !may_move_to(target))
       return auth_decision::refuse("account " + go_quote(user.data.issuer)
                                    + " not permitted as valid account option for auth callout for account "
                                    + go_quote(account));
-    if (auto known = accounts_->find(target)) return place_in(*accounts_, account, jwt, known, user, login);
-    return decided_with(accounts_, target, [accounts = accounts_, here = account, shown = jwt, target,
+    if (auto known = accounts_->find(target)) return place_in(*accounts_, account, jwt, known, user, token, login);
+    return decided_with(accounts_, target, [accounts = accounts_, here = account, shown = jwt, target, token,
                                             user = std::move(user), login](const result<operator_account_ptr>& found) {
       if (!found)
         return auth_decision::refuse("no valid account " + go_quote(target)
                                      + " for auth callout response on account " + go_quote(here)
                                      + ": " + found.error().context);
-      return place_in(*accounts, here, shown, *found, user, login);
+      return place_in(*accounts, here, shown, *found, user, token, login);
     });
   }
 
@@ -135,10 +146,10 @@ private:
 
   static auth_decision place_in(const operator_accounts& accounts, const std::string& here,
                                 const std::string& shown_jwt, const operator_account_ptr& its_account,
-                                user_claims user, const login_request& login) {
+                                user_claims user, const std::string& token, const login_request& login) {
     const operator_account& target = *its_account;
     const operator_environment& env = accounts.environment();
-    if (auto fine = apply_account_at_login(accounts, target, user); !fine)
+    if (auto fine = apply_account_at_login(accounts, target, user, token); !fine)
       return auth_decision::refuse(fine.error().context);
     if (user.limits.proxy_required && login.proxy_key.empty()) return refuse_for_proxy({});
     if (is_revoked(target.claims.revocations, user.data.subject, user.data.issued_at))
@@ -178,7 +189,7 @@ public:
     const user_claims& c = user->claims;
     std::string shown = c.data.subject;
     // Before anything is known of its account: whoever is refused costs the same.
-    user->signed_nonce = !q.who.sig.empty() && signed_nonce(c.data.subject, q.who.sig, q.nonce);
+    user->signed_nonce = signed_nonce(c.key(), q);
     if (c.limits.proxy_required && q.proxy_key.empty()) return refuse_for_proxy(std::move(shown));
     if (const claim_faults faults = check_claims(c, now_s(), zones()); !faults.empty())
       return auth_decision::refuse("User JWT no longer valid: " + faults.front(), std::move(shown));
@@ -202,7 +213,7 @@ public:
 
   user_rules_ptr renewed(const user_rules& user) const override {
     if (user.by_callout) return renewed_callout(user);
-    auto claims = decode_user_jwt(user.jwt);
+    auto claims = preview_user_jwt(user.jwt);
     if (!claims) return nullptr;
     // An account that is not at hand was removed, or has expired.
     const auto account = accounts_->find(claims->account());
@@ -210,6 +221,7 @@ public:
     if (scope_changed(user, *account)) return nullptr;
     if (!trust()->admits(claims->account())) return nullptr;
     if (auto fine = apply_account(*account, *claims, now_s()); !fine) return nullptr;
+    if (!claims->limits.bearer && !check_key_allowed(account->algorithms, claims->data.subject)) return nullptr;
     if (is_revoked(account->claims.revocations, claims->data.subject, claims->data.issued_at))
       return nullptr;
     auto now = make_rules(account, *claims, user.jwt, user.expires_at_s);
@@ -227,7 +239,7 @@ public:
     if (is_revoked_now(user, *account))
       return {err_text::user_revoked, closed_reason::credentials_revoked};
     if (!user.by_callout) {
-      const auto claims = decode_user_jwt(user.jwt);
+      const auto claims = preview_user_jwt(user.jwt);
       if (!claims || (claims->limits.bearer && account->claims.limits.disallow_bearer)) return {};
       if (claims->data.expires != 0 && claims->data.expires <= now_s())
         return {err_text::user_expired, closed_reason::authentication_expired};
@@ -245,7 +257,7 @@ private:
   bool is_revoked_now(const user_rules& user, const operator_account& its_account) const {
     if (is_revoked(its_account.claims.revocations, user.nkey, user.issued_at_s)) return true;
     if (!user.by_callout) return false;
-    const auto shown = decode_user_jwt(user.jwt);
+    const auto shown = preview_user_jwt(user.jwt);
     const auto account = shown ? accounts_->find(shown->account()) : nullptr;
     return account && is_revoked(account->claims.revocations, shown->data.subject, shown->data.issued_at);
   }
@@ -275,10 +287,10 @@ private:
 
   /// The token that was presented, or else the one for those who present nothing useful.
   result<user_login> read_user(const login_request& q) const {
-    if (auto claims = decode_user_jwt(q.who.jwt)) return user_login{std::move(*claims), q.who.jwt, false};
+    if (auto claims = preview_user_jwt(q.who.jwt)) return user_login{std::move(*claims), q.who.jwt, false};
     const std::string sentinel = trust()->default_sentinel;
     if (sentinel.empty()) return error{errc::unauthorized, "Authentication requires a user JWT"};
-    auto claims = decode_user_jwt(sentinel);
+    auto claims = preview_user_jwt(sentinel);
     if (!claims) return claims.error();
     return user_login{std::move(*claims), sentinel, false};
   }
@@ -290,12 +302,14 @@ private:
     const auto refuse = [&](std::string why) {
       return auth_decision::refuse(std::move(why), c.data.subject);
     };
-    if (auto fine = apply_account_at_login(*accounts_, account, c); !fine) return refuse(fine.error().context);
+    if (auto fine = apply_account_at_login(*accounts_, account, c, user.jwt); !fine) return refuse(fine.error().context);
     if (c.limits.proxy_required && q.proxy_key.empty()) return refuse_for_proxy(c.data.subject);
     if (!connection_type_allowed(c.limits.allowed_connection_types, q.connection_type))
       return refuse("Connection type not allowed");
     if (!c.limits.bearer) {
       if (q.who.sig.empty()) return refuse("Signature missing");
+      if (auto allowed = check_key_allowed(account.algorithms, c.data.subject); !allowed)
+        return refuse(allowed.error().context);
       if (!user.signed_nonce) return refuse("Signature not verified");
     }
     if (is_revoked(account.claims.revocations, c.data.subject, c.data.issued_at))

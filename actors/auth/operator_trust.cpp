@@ -2,16 +2,22 @@
 
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/operator_validity.hpp"
+#include "protocol/auth/post_quantum.hpp"
 
 namespace troupe {
 
 result<operator_trust> operator_trust::make(const config::operator_options& options,
                                             const std::string& system_account) {
   operator_trust t;
-  t.keys.insert(options.trusted_keys.begin(), options.trusted_keys.end());
+  for (const std::string& key : options.trusted_keys) {
+    const std::string id = nkey_id(key);
+    t.keys.insert(id);
+    if (id != key) t.ml_dsa_keys.emplace(id, key);
+  }
   for (const std::string& token : options.jwts) {
     const auto claims = decode_operator_jwt(token);
     if (!claims) return claims.error();
+    t.ml_dsa_keys.insert(claims->ml_dsa_keys.begin(), claims->ml_dsa_keys.end());
     if (claims->strict_signing_key_usage) t.strict_operators.insert(claims->data.subject);
     for (const std::string& key : claims->trusted_keys()) {
       t.keys.insert(key);

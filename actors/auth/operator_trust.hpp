@@ -30,7 +30,8 @@ struct operator_trust {
     return pinned.empty() || pinned.count(account) > 0;
   }
 
-  std::set<std::string, std::less<>> keys;
+  std::set<std::string, std::less<>> keys;  // their IDs
+  key_directory ml_dsa_keys;                // known, but trusted only if in `keys`
   std::set<std::string, std::less<>> strict_keys;
   std::set<std::string, std::less<>> strict_operators;  // their identity keys
   std::multimap<std::string, claims_data, std::less<>> operators;  // by each of their trusted keys

@@ -2,18 +2,19 @@
 
 #include <sodium.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
+#include "actors/auth/auth_core.hpp"
 #include "actors/auth/secret_check.hpp"
-#include "protocol/auth/nkey.hpp"
+#include "protocol/auth/key_signer.hpp"
 
 namespace troupe {
 
 namespace {
 
-std::optional<std::string> decode_signature(std::string_view text) {
-  constexpr size_t longest = 512;
+std::optional<std::string> decode_signature(std::string_view text, size_t longest) {
   if (text.size() > longest) return {};
   // libsodium takes some bytes above 0x7f for digits.
   for (const char c : text)
@@ -30,6 +31,24 @@ std::optional<std::string> decode_signature(std::string_view text) {
   return {};
 }
 
+bool verify_nonce(std::string_view public_key, std::string_view signature, std::string_view nonce,
+                  std::string_view context) {
+  constexpr size_t longest_ed25519 = 512, longest_ml_dsa = 6172;
+  if (nonce.empty() || signature.empty()) return false;
+  const bool post_quantum = is_ml_dsa(algorithm_of_key(public_key));
+  const auto sig = decode_signature(signature, post_quantum ? longest_ml_dsa : longest_ed25519);
+  if (!sig) return false;
+  if (post_quantum) {
+    ++effort_of_this_thread().signatures;
+    return verify_ml_dsa_nkey(public_key, nonce, *sig, context);
+  }
+  const auto key = decode_public_nkey(public_key);
+  if (!key || sig->size() != nkey_signature_bytes) return false;
+  ++effort_of_this_thread().signatures;
+  return verify_nkey(key->key, nonce,
+                     {reinterpret_cast<const uint8_t*>(sig->data()), sig->size()});
+}
+
 } // namespace
 
 std::string fresh_nonce() {
@@ -41,19 +60,22 @@ std::string fresh_nonce() {
                            sodium_base64_VARIANT_URLSAFE_NO_PADDING);
 }
 
-bool signed_nonce(std::string_view public_key, std::string_view signature, std::string_view nonce) {
-  const auto key = decode_public_nkey(public_key);
-  const auto sig = decode_signature(signature);
-  if (!key || !sig || sig->size() != nkey_signature_bytes || nonce.empty()) return false;
-  ++effort_of_this_thread().signatures;
-  return verify_nkey(key->key, nonce,
-                     {reinterpret_cast<const uint8_t*>(sig->data()), sig->size()});
+bool signed_nonce(std::string_view public_key, const login_request& login) {
+  const bool is_leaf = login.connection_type.starts_with("LEAFNODE");
+  return verify_nonce(public_key, login.who.sig, login.nonce,
+                      is_leaf ? leaf_nonce_context : client_nonce_context);
 }
 
-std::string signing_proxy(const std::vector<std::string>& trusted, std::string_view signature,
+bool trusts_proxy(const config::server_options& options, const std::string& key) {
+  return allows_algorithm(options.allowed_algorithms, algorithm_of_key(key))
+         && std::ranges::count(options.trusted_proxies, key) > 0;
+}
+
+std::string signing_proxy(const config::server_options& options, std::string_view signature,
                           std::string_view nonce) {
-  for (const std::string& key : trusted)
-    if (signed_nonce(key, signature, nonce)) return key;
+  for (const std::string& key : options.trusted_proxies)
+    if (verify_nonce(key, signature, nonce, proxy_nonce_context) && trusts_proxy(options, key))
+      return key;
   return {};
 }
 

@@ -5,18 +5,25 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
+
+#include "config/options.hpp"
 
 namespace troupe {
 
 /// For the INFO of one connection; from the system's randomness.
 std::string fresh_nonce();
 
-/// `signature` in base64, of the url or the standard alphabet. False without a nonce.
-bool signed_nonce(std::string_view public_key, std::string_view signature, std::string_view nonce);
+struct login_request;
 
-/// Which of the proxies' public keys signed the nonce for its client; empty: none of them.
-std::string signing_proxy(const std::vector<std::string>& trusted, std::string_view signature,
+/// Whether the key signed the nonce, for this kind of connection. The signature is in base64, of
+/// the url or the standard alphabet. False without a nonce or a signature.
+bool signed_nonce(std::string_view public_key, const login_request& login);
+
+/// Whether the key is listed, and of an allowed algorithm.
+bool trusts_proxy(const config::server_options& options, const std::string& key);
+
+/// Which of the trusted proxies' public keys signed the nonce for its client; empty: none of them.
+std::string signing_proxy(const config::server_options& options, std::string_view signature,
                           std::string_view nonce);
 
 } // namespace troupe

@@ -43,7 +43,7 @@ std::shared_ptr<user_rules> rules_of(const user_claims& user, int64_t expires_at
   rules->name_tag = user.data.name;
   rules->tags = user.tags;
   rules->issued_at_s = user.data.issued_at;
-  rules->legacy_algorithm = user.data.legacy_algorithm;
+  rules->algorithm = user.data.algorithm;
   rules->expires_at_s = expires_at_s;
   rules->proxy_required = user.limits.proxy_required;
   rules->limit_to(to_permissions(user.limits.permissions));

@@ -18,7 +18,7 @@ url_source::url_source(std::string url, std::shared_ptr<const fetch_tls> tls)
     : url_(url.ends_with('/') ? std::move(url) : url + '/'), tls_(std::move(tls)) {}
 
 result<std::string> url_source::fetch(const std::string& key) {
-  if (!is_public_nkey(key, nkey_role::account))
+  if (!is_nkey_id(key, nkey_role::account))
     return error{errc::malformed, "will only fetch valid account keys"};
   return get(key);
 }

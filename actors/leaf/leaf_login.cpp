@@ -23,20 +23,19 @@ void remote_login::add_to(leaf_connect& connect, std::string_view nonce) const {
   if (!key) return;
   connect.jwt = jwt;
   if (jwt.empty()) connect.nkey = key->public_key();
-  const nkey_signature signature = key->sign(nonce);
-  connect.sig = base64url_encode(std::string(signature.begin(), signature.end()));
+  connect.sig = base64url_encode(key->sign(nonce, leaf_nonce_context));
 }
 
 result<remote_login> read_remote_login(const config::leaf_remote_options& remote,
                                        const leaf_url& url) {
   remote_login login{url.user, url.pass, {}, {}};
-  if (auto key = nkey_pair::from_seed(remote.nkey)) login.key = *key;
+  if (auto key = key_signer::from_seed(remote.nkey)) login.key = *key;
   if (remote.credentials.empty()) return login;
   const std::string file = "LeafNode Remote Credentials file " + go_quote(remote.credentials);
   auto text = config::read_text_file(remote.credentials, config::system_environment());
   if (!text) return error{text.error().code, "Error reading " + file + ": " + text.error().context};
   login.jwt = find_decorated_jwt(*text).value_or("");
-  const auto key = nkey_pair::from_seed(find_decorated_seed(*text).value_or(""));
+  const auto key = key_signer::from_seed(find_decorated_seed(*text).value_or(""));
   // In a file without a JWT the first block is the seed, which must never be sent.
   const bool has_jwt = std::ranges::count(login.jwt, '.') == 2;
   sodium_memzero(text->data(), text->size());
@@ -70,7 +69,7 @@ login_request login_request_of(const leaf_rules& rules, const leaf_connect& who,
   request.host = place.host;
   request.client_id = place.id;
   if (!who.proxy_sig.empty())
-    request.proxy_key = signing_proxy(rules.server->trusted_proxies, who.proxy_sig, place.nonce);
+    request.proxy_key = signing_proxy(*rules.server, who.proxy_sig, place.nonce);
   if (place.tls == nullptr) return request;
   request.certificate = place.tls->identity;
   if (authenticator_of(rules, place.websocket).asks_services())
@@ -83,7 +82,7 @@ std::optional<closed_reason> proxy_fault(const leaf_rules& rules, const std::str
                                          bool required) {
   if (proxy_key.empty()) {
     if (required || rules.options.proxy_required) return closed_reason::proxy_required;
-  } else if (std::ranges::count(rules.server->trusted_proxies, proxy_key) == 0) {
+  } else if (!trusts_proxy(*rules.server, proxy_key)) {
     return closed_reason::proxy_not_trusted;
   }
   return std::nullopt;

@@ -8,13 +8,13 @@
 
 #include "actors/leaf/leaf_rules.hpp"
 #include "actors/reactor/tls_session.hpp"
-#include "protocol/auth/nkey.hpp"
+#include "protocol/auth/key_signer.hpp"
 
 namespace troupe::leaf {
 
 struct remote_login {
   std::string user, pass, jwt;
-  std::optional<nkey_pair> key;
+  std::optional<key_signer> key;
 
   void add_to(leaf_connect& connect, std::string_view nonce) const;
 };

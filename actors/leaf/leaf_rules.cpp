@@ -57,8 +57,10 @@ result<leaf_info> info_of(const server_info& client, const config::leaf_options&
 }
 
 /// The logins of `leafnodes.authorization`; nullptr: it names none.
-std::shared_ptr<const authenticator> own_logins(const config::leaf_options& own) {
+std::shared_ptr<const authenticator> own_logins(const config::leaf_options& own,
+                                                const algorithm_list& allowed) {
   config::server_options only;
+  only.allowed_algorithms = allowed;
   only.authorization.users = own.users;
   if (!own.users.empty()) {
     only.leafnodes.tls = own.tls; // certificates may stand for these
@@ -157,7 +159,8 @@ result<leaf_rules_ptr> make_leaf_rules(const node_policy& policy, uint16_t port)
   rules->tls = policy.leaf_tls;
   rules->system_account = policy.system_account;
   rules->client_auth = rules->auth = rules->websocket_auth = policy.auth;
-  if (auto logins = own_logins(own)) rules->auth = rules->websocket_auth = std::move(logins);
+  if (auto logins = own_logins(own, policy.options->allowed_algorithms))
+    rules->auth = rules->websocket_auth = std::move(logins);
   else if (policy.websocket && !policy.options->websocket.no_auth_user.empty())
     rules->websocket_auth = policy.websocket->auth;
   dialing_contexts contexts(policy.peers);

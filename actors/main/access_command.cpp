@@ -78,7 +78,7 @@ result<access_report> access_of_token(const config::server_options& o, const std
   // That error has the path, which may be the token itself by mistake.
   if (!text) return error{text.error().code, "cannot read the file that --token-file names"};
   if (o.operators.enabled() || o.authorization.callout)
-    if (const auto claims = decode_user_jwt(find_decorated_jwt(*text).value_or("")))
+    if (const auto claims = preview_user_jwt(find_decorated_jwt(*text).value_or("")))
       return access_of_jwt(o, *claims);
   const auto grant = explain_token(o, *text);
   if (!grant) return error{grant.error().code, "the login fails: " + grant.error().context};

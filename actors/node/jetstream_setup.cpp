@@ -239,7 +239,7 @@ jetstream::manager_parts make_manager_parts(const jetstream_service::environment
   parts.storage = std::move(storage);
   parts.fetch_account = [operators = env.operators](const std::string& name) {
     const auto resolver = operators.lock();
-    if (resolver && is_public_nkey(name, nkey_role::account))
+    if (resolver && is_nkey_id(name, nkey_role::account))
       resolver->fetch_later(name, [](const auto&) {});
   };
   return parts;
@@ -442,7 +442,7 @@ void jetstream_service::fetch_claims(const std::string& name) const {
   const auto operators = env_.operators.lock();
   const routing::account_ptr account = env_.context->accounts->find(name);
   if (operators && account && !account->is_system() && !account->rules()->claims
-      && is_public_nkey(name, nkey_role::account))
+      && is_nkey_id(name, nkey_role::account))
     operators->fetch_later(name, [](const auto&) {});
 }
 

@@ -35,6 +35,7 @@
 #include "actors/reactor/processors.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/session/client_hub.hpp"
+#include "config/key_algorithms.hpp"
 #include "config/load.hpp"
 #include "config/log_options.hpp"
 #include "config/version.hpp"
@@ -192,10 +193,12 @@ std::shared_ptr<const authenticator> node::parts::usual_authenticator(
                    .version = policy.info.version,
                    .cluster = options.cluster.name,
                    .tags = options.server_tags,
-                   .xkey = {}};
+                   .xkey = {},
+                   .public_key = {}};
   asking.timeout = options.authorization.timeout;
   asking.now_s = observe::wall_seconds;
   asking.algorithms = options.allowed_algorithms;
+  asking.ml_dsa = config::preferred_ml_dsa(options);
   if (operators) {
     asking.zones = operators->environment().zones;
     return make_operator_authenticator(
@@ -206,6 +209,16 @@ std::shared_ptr<const authenticator> node::parts::usual_authenticator(
   asking.zones = system_zones();
   return make_callout_authenticator(std::move(own), options, policy.system_account,
                                     std::move(asking));
+}
+
+result<void> node::parts::make_keys() {
+  const auto identity = key_signer::generate(nkey_role::server, config::server_key_algorithm(options));
+  if (!identity) return identity.error();
+  id = identity->id();
+  keys = std::make_shared<const node_keys>(*identity, curve_key::generate(), [this](const std::string& alternate) {
+    if (system_account) system_account->add_alternate_id(alternate);
+  });
+  return {};
 }
 
 result<void> node::parts::build_context(const std::function<void()>& before_streams) {
@@ -442,9 +455,7 @@ node::~node() { finish(); }
 result<void> node::start(const std::function<void()>& before_clients,
                          const std::function<void()>& before_streams) {
   if (sodium_init() < 0) return error{errc::unavailable, "libsodium cannot be initialised"};
-  p_->keys = std::make_shared<const node_keys>(
-    node_keys{generate_server_identity(), curve_key::generate()});
-  p_->id = p_->keys->identity.public_key();
+  if (auto ok = p_->make_keys(); !ok) return ok;
   p_->drivers = std::make_unique<driver_pool>(p_->reactor_count);
   p_->system = std::make_unique<caf::actor_system>(p_->caf_config);
   p_->drivers->attach(*p_->system);

@@ -96,6 +96,7 @@ struct node::parts {
   std::shared_ptr<const reload_parts> make_reload_parts();
   result<void> build_context(const std::function<void()>& before_streams);
   result<void> resolve_system_account();
+  result<void> make_keys();
   void make_system_account(node& owner);
   void serve_traces();
   void spawn_hubs();

@@ -28,7 +28,7 @@ result<void> store_preloads(directory_source& directory, operator_accounts& acco
   const auto trust = accounts.trust();
   result<void> outcome;
   for (const auto& [key, jwt] : preloads) {
-    if (const auto claims = decode_account_jwt(jwt); claims && !trust->trusts(claims->data.issuer)) {
+    if (const auto claims = preview_account_jwt(jwt); claims && !trust->trusts(claims->data.issuer)) {
       log::warn("Skipping preloaded account [{}]: issuer {} is not trusted; sign its JWT with a key of the operator",
                 key, claims->data.issuer);
       continue;

@@ -49,8 +49,7 @@ void client_login::choose_nonce() {
 
 bool client_login::still_through_trusted_proxy(const node_policy& policy) const {
   if (!signed_ || signed_->proxy_key.empty()) return true;
-  const std::vector<std::string>& keys = policy.options->trusted_proxies;
-  return std::find(keys.begin(), keys.end(), signed_->proxy_key) != keys.end();
+  return trusts_proxy(*policy.options, signed_->proxy_key);
 }
 
 login_request client_login::request_of(const connect_options& who) const {
@@ -76,9 +75,9 @@ login_request client_login::request_of(const connect_options& who) const {
 
 auth_outcome client_login::check(const connect_options& who, bool& awaits) {
   login_request request = request_of(who);
-  const std::vector<std::string>& proxies = client_.hub().policy().options->trusted_proxies;
-  if (!who.proxy_sig.empty() && !proxies.empty()) {
-    request.proxy_key = signing_proxy(proxies, who.proxy_sig, request.nonce);
+  const config::server_options& options = *client_.hub().policy().options;
+  if (!who.proxy_sig.empty() && !options.trusted_proxies.empty()) {
+    request.proxy_key = signing_proxy(options, who.proxy_sig, request.nonce);
     if (!signed_) signed_ = std::make_unique<signed_parts>();
     signed_->proxy_key = request.proxy_key;
     if (request.proxy_key.empty()) return admit(refuse_strange_proxy());

@@ -181,11 +181,12 @@ std::string server_info_json(const server_card& server, const message_mark& mark
   return out;
 }
 
-std::string server_id_json(const server_card& server) {
+std::string server_id_json(const server_card& server, const std::vector<std::string>& alternate_ids) {
   return object([&](json_writer& w) {
     w.member("name", server.is.name);
     w.member("host", server.is.host);
     w.member("id", server.id);
+    w.member_if("alt_ids", alternate_ids);
   });
 }
 

@@ -52,7 +52,7 @@ struct event_mark {
 
 std::string server_info_json(const server_card& server, const message_mark& mark);
 /// The reply to IDZ.
-std::string server_id_json(const server_card& server);
+std::string server_id_json(const server_card& server, const std::vector<std::string>& alternate_ids);
 
 /// A reply: `data` is a document that is valid JSON, empty for none.
 std::string reply_json(const server_card& server, const message_mark& mark, std::string_view data);

@@ -89,6 +89,16 @@ void system_service::subscribe(routing::internal_client& c) {
   resolver_->open();
 }
 
+void system_service::add_alternate_id(const std::string& id) {
+  routing::run_on(client_.handle, [self = shared_from_this(), id](routing::internal_client& c) {
+    self->alternate_ids_.push_back(id);
+    std::sort(self->alternate_ids_.begin(), self->alternate_ids_.end());
+    const auto ask = [service = self.get()](const routing::internal_message& m) { service->on_request(m); };
+    for (const std::string& filter : system_filters(id))
+      if (filter.find(id) != std::string::npos) c.subscribe(self->account_, filter, {}, ask);
+  });
+}
+
 /// Statistics come as often as after a start, since other servers learn of this one by them.
 bool system_service::join_cluster() {
   if (clustered_.exchange(true)) return false;
@@ -446,14 +456,16 @@ void system_service::work_off(size_t index) {
 
 void system_service::on_request(const routing::internal_message& m) {
   trace_request(m);
-  const system_subject what = parse_system_subject(m.subject, parts_.server_id);
+  system_subject what = parse_system_subject(m.subject, parts_.server_id);
+  for (const std::string& id : alternate_ids_)
+    if (what.call == system_call::none) what = parse_system_subject(m.subject, id);
   if (what.call == system_call::none || silent_) return;
   // Only the server that has the client answers these; others hear of them over routes.
   if (m.producer.is_remote()
       && (what.call == system_call::user_info || what.call == system_call::debug_subscribers))
     return;
   if (what.call == system_call::idz) {
-    if (!m.reply.empty()) answer(m.reply, server_id_json(card()));
+    if (!m.reply.empty()) answer(m.reply, server_id_json(card(), alternate_ids_));
     return;
   }
   if (m.reply.empty()) {

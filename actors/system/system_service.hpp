@@ -99,6 +99,8 @@ public:
   void open(std::vector<hub_handle> hubs);
   /// Any thread: the server has links from now on. False: it had some before.
   bool join_cluster();
+  /// Any thread: requests to this ID, which signs callout requests, reach the server too.
+  void add_alternate_id(const std::string& id);
   /// For whoever supervises it. After `open`.
   const routing::internal_handle& client() const { return client_.handle; }
   const peer_watch& peers() const { return peers_; }
@@ -199,6 +201,7 @@ private:
   wall_time started_;
   std::atomic<uint64_t> seq_{0};
   std::atomic<bool> silent_{false};
+  std::vector<std::string> alternate_ids_;  // sorted; only on the reactor
   std::atomic<bool> clustered_{parts_.has_links};
   peer_watch peers_;
   std::shared_ptr<resolver_sync> resolver_;  // with a resolver of type full or cache

@@ -5,11 +5,11 @@
 #include <string_view>
 
 #include "actors/observe/snapshot_json.hpp"
+#include "config/key_algorithms.hpp"
 #include "config/load.hpp"
 #include "config/slow_consumer_policy.hpp"
 #include "config/version.hpp"
 #include "http/render.hpp"
-#include "protocol/auth/algorithms.hpp"
 #include "protocol/auth/claims_write.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/peer/route_url.hpp"
@@ -365,8 +365,7 @@ std::string render_varz(const varz_view& view) {
     w.end_object();
     write_operators(w, options.operators.jwts);
     w.member_if("allowed_algorithms", options.allowed_algorithms);
-    // Keys of the server and of operators are never post-quantum.
-    w.member_if("key_algorithms", algorithm_list{std::string(legacy_algorithm)});
+    w.member_if("key_algorithms", config::key_algorithms_in_use(options, view.node.server_id));
     write_proxies(w, options.trusted_proxies);
     if (view.node.tls_cert_not_after)
       w.member("tls_cert_not_after", format_time(*view.node.tls_cert_not_after));

@@ -31,7 +31,7 @@ export function moment(time) {
 }
 
 /** Abbreviates an nkey; the details show it whole. @param {string} name */
-export const shortKey = (name) => (/^[A-Z2-7]{56}$/.test(name) ? `${name.slice(0, 6)}\u2026${name.slice(-4)}` : name);
+export const shortKey = (name) => (/^[A-Z2-7]{56,}$/.test(name) ? `${name.slice(0, 6)}\u2026${name.slice(-4)}` : name);
 
 /** @param {number} n */
 export const perSecond = (n) => count(n) + "/s";

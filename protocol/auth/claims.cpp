@@ -1,5 +1,7 @@
 #include "protocol/auth/claims.hpp"
 
+#include "protocol/auth/post_quantum.hpp"
+
 namespace troupe {
 
 bool is_revoked(const revocation_list& list, std::string_view key, int64_t issued_at) {
@@ -14,17 +16,17 @@ claim_strings operator_claims::trusted_keys() const {
   claim_strings keys;
   if (!strict_signing_key_usage) keys.push_back(data.subject);
   for (const std::string& key : signing_keys)
-    if (key != data.subject) keys.push_back(key);
+    if (std::string id = nkey_id(key); id != data.subject) keys.push_back(std::move(id));
   return keys;
 }
 
 bool account_claims::may_sign(std::string_view key, bool strict_operator) const {
-  if (key == data.subject) return !strict_operator && !strict_signing_key_usage;
+  if (key == identity()) return !strict_operator && !strict_signing_key_usage;
   return signing_keys.contains(key);
 }
 
 bool account_claims::may_sign_unscoped(std::string_view key, bool strict_operator) const {
-  return may_sign(key, strict_operator) && (key == data.subject || !signing_keys.find(key)->second);
+  return may_sign(key, strict_operator) && (key == identity() || !signing_keys.find(key)->second);
 }
 
 const claims_data& data_of(const any_claims& claims) {

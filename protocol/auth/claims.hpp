@@ -17,6 +17,8 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/auth/algorithms.hpp"
+
 namespace troupe {
 
 inline constexpr size_t max_jwt_bytes = 1024 * 1024;
@@ -28,15 +30,17 @@ struct claims_data {
   int64_t expires = 0;
   std::string id;
   int64_t issued_at = 0;
-  std::string issuer; // public key
+  std::string issuer; // ID, which for Ed25519 is the public key
   std::string name;
   int64_t not_before = 0;
-  std::string subject; // public key
-  bool legacy_algorithm = false; // the token's header says "ed25519", not "ed25519-nkey"
+  std::string subject; // ID
+  signature_algorithm algorithm = signature_algorithm::ed25519; // of the token
 };
 
 using claim_strings = std::vector<std::string>;
-/// Public key, or every_key -> claims issued until then are void.
+/// Whole ML-DSA keys by their IDs.
+using key_directory = std::map<std::string, std::string, std::less<>>;
+/// ID, or every_key -> claims issued until then are void.
 using revocation_list = std::map<std::string, int64_t, std::less<>>;
 
 /// True if a claim about `key`, issued at that second, is void.
@@ -92,7 +96,10 @@ struct user_claims {
   std::string issuer_account; // set when a signing key of the account issued it
   claim_strings tags;
   int64_t version = 0;
+  std::string public_key; // needed where the subject is an ML-DSA ID
 
+  /// The key that signs the nonce.
+  const std::string& key() const { return public_key.empty() ? data.subject : public_key; }
   /// The account the user belongs to.
   const std::string& account() const { return issuer_account.empty() ? data.issuer : issuer_account; }
 };
@@ -196,7 +203,7 @@ struct account_claims {
   std::vector<claim_import> imports;
   std::vector<claim_export> exports;
   account_claim_limits limits;
-  /// Public account key -> its scope, if it has one.
+  /// ID of an account key -> its scope, if it has one.
   std::map<std::string, std::optional<user_scope>, std::less<>> signing_keys;
   revocation_list revocations;
   claim_permissions default_permissions;
@@ -209,7 +216,12 @@ struct account_claims {
   claim_strings tags;
   int64_t version = 0;
   bool strict_signing_key_usage = false;
+  std::string public_key;
+  std::string public_key_id; // empty unless `public_key` is of ML-DSA
+  key_directory ml_dsa_keys; // of `public_key` and the signing keys
 
+  /// The ID of the identity key. `public_key` replaces the subject, which stays the account's name.
+  const std::string& identity() const { return public_key_id.empty() ? data.subject : public_key_id; }
   /// Whether the key may sign users. Under the account's or its operator's strict signing key
   /// usage the identity key may not, even if it is listed as a signing key.
   bool may_sign(std::string_view key, bool strict_operator) const;
@@ -229,8 +241,10 @@ struct operator_claims {
   bool strict_signing_key_usage = false;
   claim_strings tags;
   int64_t version = 0;
+  std::string public_key;
+  key_directory ml_dsa_keys; // of `public_key` and the signing keys
 
-  /// Every key that may sign accounts.
+  /// The ID of every key that may sign accounts.
   claim_strings trusted_keys() const;
 };
 
@@ -248,6 +262,7 @@ struct authorization_request_claims {
     std::string name, host, id, version, cluster;
     claim_strings tags;
     std::string xkey;
+    std::string public_key; // needed where `id` is of ML-DSA
   };
   struct client_information {
     std::string host;

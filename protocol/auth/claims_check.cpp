@@ -6,6 +6,7 @@
 
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/limits.hpp"
 #include "protocol/service_url.hpp"
 #include "protocol/subject/subject.hpp"
@@ -17,7 +18,7 @@ constexpr size_t max_info_bytes = 8 * 1024;
 
 std::string quoted(std::string_view text) { return "\"" + std::string(text) + "\""; }
 
-bool is_account_key(std::string_view key) { return is_public_nkey(key, nkey_role::account); }
+bool is_account_key(std::string_view key) { return is_nkey_id(key, nkey_role::account); }
 
 void check_time(const claims_data& d, int64_t now_s, claim_faults& out) {
   if (d.expires > 0 && now_s > d.expires) out.push_back("claim is expired");
@@ -105,6 +106,12 @@ void check_token_position(const claim_export& e, claim_faults& out) {
                   + std::string(token) + "' but must match a * in: " + e.subject);
 }
 
+/// Keys are looked up by ID, so an entry under a whole key would silently match nothing.
+void check_named_by_id(const std::string& what, const std::string& key, claim_faults& out) {
+  if (ml_dsa_role(key, post_quantum_form::public_key))
+    out.push_back(what + " has a whole ML-DSA key: write its ID " + nkey_id(key));
+}
+
 void check_export(const claim_export& e, claim_faults& out) {
   const bool service = e.kind == claim_export_kind::service;
   if (e.kind == claim_export_kind::unknown) out.push_back("invalid export type: \"unknown\"");
@@ -129,6 +136,8 @@ void check_export(const claim_export& e, claim_faults& out) {
     out.push_back("response threshold only valid for services");
   check_subject(e.subject, out);
   check_token_position(e, out);
+  for (const auto& entry : e.revocations)
+    check_named_by_id("revocation", entry.first, out);
   check_info(e.description, e.info_url, out);
 }
 
@@ -174,7 +183,7 @@ void check_local_subject(std::string_view local, std::string_view from, claim_fa
 
 /// The token as far as it can be judged without the exporter and the time.
 void check_import_token(const claim_import& i, std::string_view importer, claim_faults& out) {
-  const auto token = decode_activation_jwt(i.token);
+  const auto token = preview_activation_jwt(i.token);
   if (!token) {
     out.push_back("import " + quoted(i.subject) + " contains an invalid activation token");
     return;
@@ -202,6 +211,7 @@ void check_import(const claim_import& i, std::string_view importer, claim_faults
   if (i.kind == claim_export_kind::unknown) out.push_back("invalid import type: \"unknown\"");
   if (service && i.allow_trace) out.push_back("AllowTrace only valid for stream import");
   if (i.account.empty()) out.push_back("account to import from is not specified");
+  check_named_by_id("import", i.account, out);
   check_subject(i.subject, out);
   if (!i.local_subject.empty()) {
     check_local_subject(i.local_subject, i.subject, out);
@@ -268,7 +278,7 @@ void check_authorization(const external_authorization& e, claim_faults& out) {
   if (!e.allowed_accounts.empty() && e.auth_users.empty())
     out.push_back("External authorization cannot have accounts without users specified");
   for (const std::string& user : e.auth_users) {
-    if (!is_public_nkey(user, nkey_role::user))
+    if (!is_nkey_id(user, nkey_role::user))
       out.push_back("AuthUser " + quoted(user) + " is not a valid user public key");
   }
   for (const std::string& account : e.allowed_accounts) {
@@ -323,6 +333,8 @@ claim_faults check_claims(const account_claims& a, int64_t now_s) {
   check_imports(a, out);
   check_exports(a.exports, out);
   check_account_limits(a, out);
+  for (const auto& entry : a.revocations)
+    check_named_by_id("revocation", entry.first, out);
   check_permissions(a.default_permissions, out);
   check_mappings(a.mappings, out);
   check_authorization(a.authorization, out);
@@ -346,7 +358,7 @@ claim_faults check_claims(const user_claims& u, int64_t now_s, const zone_offset
   check_limits(u.limits, zones, out);
   if (!u.issuer_account.empty() && !is_account_key(u.issuer_account))
     out.push_back("account_id is not an account public key");
-  if (!is_public_nkey(u.data.subject, nkey_role::user))
+  if (!is_nkey_id(u.data.subject, nkey_role::user))
     out.push_back("subject is not a user public key");
   return out;
 }
@@ -357,7 +369,7 @@ claim_faults check_claims(const operator_claims& o, int64_t now_s) {
   if (!o.account_server_url.empty() && o.account_server_url.find("://") == std::string::npos)
     out.push_back("account server url " + quoted(o.account_server_url) + " requires a protocol");
   for (const std::string& key : o.signing_keys) {
-    if (!is_public_nkey(key, nkey_role::operator_))
+    if (public_key_role(key) != nkey_role::operator_)
       out.push_back(key + " is not an operator public key");
   }
   if (!o.system_account.empty() && !is_account_key(o.system_account))
@@ -379,9 +391,9 @@ claim_faults check_claims(const activation_claims& a, int64_t now_s) {
 
 claim_faults check_claims(const authorization_response_claims& r, int64_t now_s) {
   claim_faults out;
-  if (!is_public_nkey(r.data.subject, nkey_role::user))
+  if (!is_nkey_id(r.data.subject, nkey_role::user))
     out.push_back("Subject must be a user public key");
-  if (!is_public_nkey(r.data.audience, nkey_role::server))
+  if (!is_nkey_id(r.data.audience, nkey_role::server))
     out.push_back("Audience must be a server public key");
   if (r.error.empty() && r.jwt.empty()) out.push_back("Error or Jwt is required");
   if (!r.error.empty() && !r.jwt.empty()) out.push_back("Only Error or Jwt can be set");
@@ -409,14 +421,16 @@ result<int64_t> check_activation(const claim_import& wanted, std::string_view im
   claim_faults faults;
   check_import(wanted, importer, faults);
   if (!faults.empty()) return refuse(faults.front());
-  const auto token = decode_activation_jwt(wanted.token);
+  const auto token = preview_activation_jwt(wanted.token);
   if (!token) return token.error();
   if (faults = check_claims(*token, now_s); !faults.empty()) return refuse(faults.front());
   if (token->data.expires != 0 && token->data.expires <= now_s) return refuse("claim is expired");
   const std::string& issuer = token->data.issuer;
   if ((token->issuer_account.empty() ? issuer : token->issuer_account) != exporter.data.subject
-      || (issuer != exporter.data.subject && !exporter.signing_keys.contains(issuer)))
+      || (issuer != exporter.identity() && !exporter.signing_keys.contains(issuer)))
     return refuse("activation token is not signed by the exporting account");
+  if (auto fine = verify_previewed(wanted.token, token->data, exporter.ml_dsa_keys); !fine)
+    return fine.error();
   if (!exporter.may_sign_unscoped(issuer, strict_operator))
     return refuse("key " + issuer + " may not sign activation tokens: issue the token again with "
                   "an unscoped signing key of the exporting account");

@@ -259,14 +259,15 @@ bool read(const element& v, signing_key_map& out) {
   if (v.get(items) != simdjson::SUCCESS) return false;
   for (const element item : items) {
     std::string key;
-    user_scope scope;
-    if (read(item, key)) {
-      out[key] = std::nullopt;
-    } else if (item.is_object()) {
-      if (!read_scope(item, scope)) return false;
-      key = scope.key;
-      out[key] = std::move(scope);
+    std::optional<user_scope> scope;
+    if (item.is_object()) {
+      if (!read_scope(item, scope.emplace())) return false;
+      key = scope->key;
+    } else if (!read(item, key)) {
+      continue;
     }
+    if (is_ml_dsa(algorithm_of_key(key)) && out.contains(key)) return false;
+    out[key] = std::move(scope);
   }
   return true;
 }
@@ -290,7 +291,7 @@ bool read(const element& v, std::optional<claim_trace>& out) {
 bool read_member(std::string_view n, const element& x, user_claims& out) {
   return read_limits(n, x, out.limits)
          && take(n, x, slot{"issuer_account", out.issuer_account}, slot{"tags", out.tags},
-                 slot{"version", out.version});
+                 slot{"version", out.version}, slot{"public_key", out.public_key});
 }
 
 bool read_member(std::string_view n, const element& x, account_claims& out) {
@@ -302,7 +303,8 @@ bool read_member(std::string_view n, const element& x, account_claims& out) {
               slot{"mappings", out.mappings}, slot{"authorization", out.authorization},
               slot{"trace", out.trace}, slot{"cluster_traffic", out.cluster_traffic},
               slot{"description", out.description}, slot{"info_url", out.info_url},
-              slot{"tags", out.tags}, slot{"version", out.version});
+              slot{"tags", out.tags}, slot{"version", out.version},
+              slot{"public_key", out.public_key});
 }
 
 bool read_member(std::string_view n, const element& x, operator_claims& out) {
@@ -312,7 +314,8 @@ bool read_member(std::string_view n, const element& x, operator_claims& out) {
               slot{"system_account", out.system_account},
               slot{"assert_server_version", out.assert_server_version},
               slot{"strict_signing_key_usage", out.strict_signing_key_usage},
-              slot{"tags", out.tags}, slot{"version", out.version});
+              slot{"tags", out.tags}, slot{"version", out.version},
+              slot{"public_key", out.public_key});
 }
 
 bool read_member(std::string_view n, const element& x, activation_claims& out) {
@@ -330,7 +333,7 @@ bool read(const element& v, authorization_request_claims::server_id& out) {
   return each_member(v, [&](std::string_view n, const element& x) {
     return take(n, x, slot{"name", out.name}, slot{"host", out.host}, slot{"id", out.id},
                 slot{"version", out.version}, slot{"cluster", out.cluster}, slot{"tags", out.tags},
-                slot{"xkey", out.xkey});
+                slot{"xkey", out.xkey}, slot{"public_key", out.public_key});
   });
 }
 

@@ -174,7 +174,10 @@ void write_rules(json_writer& w, const account_claims& a) {
   list(w, "imports", a.imports, [&](const claim_import& i) { write_import(w, i); });
   list(w, "exports", a.exports, [&](const claim_export& e) { write_export(w, e); });
   object(w, "limits", [&] { write_limits(w, a.limits); });
-  list(w, "signing_keys", a.signing_keys, [&](const auto& one) { write_signing_key(w, one.first, one.second); });
+  list(w, "signing_keys", a.signing_keys, [&](const auto& one) {
+    const auto whole = a.ml_dsa_keys.find(one.first);
+    write_signing_key(w, whole == a.ml_dsa_keys.end() ? one.first : whole->second, one.second);
+  });
   w.member_if("strict_signing_key_usage", a.strict_signing_key_usage);
   write_revocations(w, a.revocations);
   object(w, "default_permissions", [&] { write_permissions(w, a.default_permissions); });
@@ -212,6 +215,7 @@ void write_claims(json_writer& w, const account_claims& claims) {
   w.begin_object();
   write_members(w, claims.data);
   object(w, "nats", [&] {
+    w.member_if("public_key", claims.public_key);
     write_rules(w, claims);
     write_generic(w, "account", claims.tags, claims.version);
   });
@@ -224,6 +228,7 @@ void write_claims(json_writer& w, const operator_claims& claims) {
   w.begin_object();
   write_members(w, claims.data);
   object(w, "nats", [&] {
+    w.member_if("public_key", claims.public_key);
     w.member_if("signing_keys", claims.signing_keys);
     w.member_if("account_server_url", shown_url(claims.account_server_url, 0));
     w.member_if("operator_service_urls", urls);

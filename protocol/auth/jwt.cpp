@@ -38,8 +38,7 @@ result<parts> split(std::string_view token) {
                token.substr(second + 1), token.substr(0, second)};
 }
 
-/// Gives whether the header names the algorithm of version 1.
-result<bool> read_header(std::string_view chunk) {
+result<signature_algorithm> read_header(std::string_view chunk) {
   const auto json = base64url_decode(chunk);
   if (!json) return bad_jwt("JWT header is not base64url");
   json_reader reader;
@@ -61,34 +60,55 @@ result<bool> read_header(std::string_view chunk) {
       return bad_jwt("JWT header has a field of the wrong type");
   }
   if (lower_case(type) != "jwt") return bad_jwt("JWT header: not a supported type");
-  if (is_ml_dsa(alg)) return post_quantum_refusal(alg);
-  const auto name = canonical_algorithm(alg);
-  if (!name) return bad_jwt("JWT header: unexpected algorithm");
-  return *name == legacy_algorithm;
+  const auto algorithm = find_algorithm(alg);
+  if (!algorithm) return bad_jwt("JWT header: unexpected algorithm");
+  if (is_ml_dsa(*algorithm) && !has_ml_dsa()) return post_quantum_refusal(alg);
+  return *algorithm;
 }
 
 /// A token before its signature is checked. `claims` lies in the reader.
 struct opened_token {
   parts chunks;
-  bool is_legacy = false;
+  signature_algorithm algorithm = signature_algorithm::ed25519; // of the header
+  bool involves_ml_dsa = false;                                 // in the header or in a key
   simdjson::dom::element claims;
+
+  bool is_legacy() const { return algorithm == signature_algorithm::legacy; }
 };
 
 result<opened_token> open_token(std::string_view token, json_reader& reader) {
   const auto p = split(token);
   if (!p) return p.error();
-  const auto is_legacy = read_header(p->header);
-  if (!is_legacy) return is_legacy.error();
+  const auto algorithm = read_header(p->header);
+  if (!algorithm) return algorithm.error();
   const auto json = base64url_decode(p->claims);
   if (!json) return bad_jwt("JWT claims are not base64url");
   const auto document = reader.read(*json);
   if (!document) return bad_jwt("JWT claims are not JSON");
-  if (auto usable = check_claim_keys(*document); !usable) return usable.error();
-  return opened_token{*p, *is_legacy, *document};
+  const auto has_keys = check_claim_keys(*document);
+  if (!has_keys) return has_keys.error();
+  return opened_token{*p, *algorithm, *has_keys || is_ml_dsa(*algorithm), *document};
 }
 
 bool signs_claims_only(const opened_token& token, const unverified_claims& read) {
-  return std::holds_alternative<generic_claims>(read.claims) ? token.is_legacy : read.version <= 1;
+  return std::holds_alternative<generic_claims>(read.claims) ? token.is_legacy() : read.version <= 1;
+}
+
+/// The claims with their algorithm and their keys; no signature is checked.
+result<unverified_claims> read_opened_token(const opened_token& token) {
+  auto out = read_claims(token.claims);
+  if (!out) return out;
+  if (is_ml_dsa(token.algorithm) && out->version != 2)
+    return error{errc::unauthorized, "post-quantum JWT requires version 2"};
+  // Version 1 does not sign its header, so anybody can put the newer name there.
+  const auto algorithm = signs_claims_only(token, *out) ? signature_algorithm::legacy : token.algorithm;
+  std::visit([&](auto& one) { one.data.algorithm = algorithm; }, out->claims);
+  if (!token.involves_ml_dsa) return out;
+  const signature_algorithm of_issuer = algorithm_of_key(data_of(out->claims).issuer);
+  if (of_issuer != (is_ml_dsa(algorithm) ? algorithm : signature_algorithm::ed25519))
+    return error{errc::unauthorized, "JWT header does not match issuer algorithm"};
+  if (auto bound = bind_ml_dsa_keys(out->claims); !bound) return bound.error();
+  return out;
 }
 
 using roles = std::initializer_list<nkey_role>;
@@ -110,14 +130,25 @@ roles issuers_of(const any_claims& claims) {
   }
 }
 
+result<void> check_issuer_role(const any_claims& claims, nkey_role role) {
+  const roles allowed = issuers_of(claims);
+  if (allowed.size() > 0 && std::find(allowed.begin(), allowed.end(), role) == allowed.end())
+    return error{errc::unauthorized, "JWT issuer's key is of a role that may not issue such claims"};
+  return {};
+}
+
+/// As far as the token alone allows: the issuer's role, and an Ed25519 signature.
 result<void> verify(const parts& p, const any_claims& claims, bool old) {
+  if (is_ml_dsa(data_of(claims).algorithm)) {
+    const auto role = ml_dsa_role(data_of(claims).issuer, post_quantum_form::id);
+    if (!role) return bad_jwt("JWT issuer is not the ID of an ML-DSA key");
+    return check_issuer_role(claims, *role);
+  }
   const auto signature = base64url_decode(p.signature);
   if (!signature) return bad_jwt("JWT signature is not base64url");
   const auto issuer = decode_public_nkey(data_of(claims).issuer);
   if (!issuer) return bad_jwt("JWT issuer is not a public nkey");
-  const roles allowed = issuers_of(claims);
-  if (allowed.size() > 0 && std::find(allowed.begin(), allowed.end(), issuer->role) == allowed.end())
-    return error{errc::unauthorized, "JWT issuer's key is of a role that may not issue such claims"};
+  if (auto fine = check_issuer_role(claims, issuer->role); !fine) return fine;
   const auto* raw = reinterpret_cast<const uint8_t*>(signature->data());
   if (!verify_nkey(issuer->key, old ? p.claims : p.signed_text, {raw, signature->size()}))
     return error{errc::unauthorized,
@@ -125,9 +156,29 @@ result<void> verify(const parts& p, const any_claims& claims, bool old) {
   return {};
 }
 
+result<any_claims> preview_jwt(std::string_view token) {
+  json_reader reader;
+  const auto opened = open_token(token, reader);
+  if (!opened) return opened.error();
+  auto claims = read_opened_token(*opened);
+  if (!claims) return claims.error();
+  const bool old = signs_claims_only(*opened, *claims);
+  if (auto fine = verify(opened->chunks, claims->claims, old); !fine) return fine.error();
+  return std::move(claims->claims);
+}
+
+/// The key that the claims offer for their own signature, under the ID that it hashes to.
+key_directory enclosed_issuer_key(const any_claims& claims) {
+  key_directory out;
+  if (const auto* one = std::get_if<operator_claims>(&claims))
+    out.emplace(nkey_id(one->public_key), one->public_key);
+  if (const auto* one = std::get_if<authorization_request_claims>(&claims))
+    out.emplace(nkey_id(one->server.public_key), one->server.public_key);
+  return out;
+}
+
 template <class T>
-result<T> decode_as(std::string_view token, const char* otherwise) {
-  auto claims = decode_jwt(token);
+result<T> claims_as(result<any_claims> claims, const char* otherwise) {
   if (!claims) return claims.error();
   T* wanted = std::get_if<T>(&*claims);
   if (!wanted) return bad_jwt(otherwise);
@@ -180,48 +231,81 @@ std::optional<std::string> base64url_decode(std::string_view text) {
 
 // -- decoding --------------------------------------------------------------------------------------
 
-result<any_claims> decode_jwt(std::string_view token) {
-  json_reader reader;
-  const auto opened = open_token(token, reader);
-  if (!opened) return opened.error();
-  auto claims = read_claims(opened->claims);
-  if (!claims) return claims.error();
-  const bool old = signs_claims_only(*opened, *claims);
-  if (auto fine = verify(opened->chunks, claims->claims, old); !fine) return fine.error();
-  std::visit([&](auto& one) { one.data.legacy_algorithm = opened->is_legacy || old; }, claims->claims);
-  return std::move(claims->claims);
+result<void> verify_previewed(std::string_view token, const claims_data& data,
+                              const key_directory& known) {
+  if (!is_ml_dsa(data.algorithm)) return {};
+  const auto key = known.find(data.issuer);
+  if (key == known.end())
+    return error{errc::unauthorized, "JWT issuer " + data.issuer + " is not trusted: its key is not known"};
+  const auto p = split(token);
+  if (!p) return p.error();
+  const auto signature = base64url_decode(p->signature);
+  if (!signature) return bad_jwt("JWT signature is not base64url");
+  if (verify_ml_dsa_nkey(key->second, p->signed_text, *signature, {})) return {};
+  return error{errc::unauthorized, "claim failed V2 signature verification"};
+}
+
+result<any_claims> decode_jwt(std::string_view token, const key_directory& known) {
+  auto claims = preview_jwt(token);
+  if (!claims || !is_ml_dsa(data_of(*claims).algorithm)) return claims;
+  const key_directory own = enclosed_issuer_key(*claims);
+  if (auto fine = verify_previewed(token, data_of(*claims), own.empty() ? known : own); !fine)
+    return fine.error();
+  return claims;
 }
 
 result<operator_claims> decode_operator_jwt(std::string_view token) {
-  return decode_as<operator_claims>(token, "not operator claim");
+  return claims_as<operator_claims>(decode_jwt(token), "not operator claim");
 }
-result<account_claims> decode_account_jwt(std::string_view token) {
-  return decode_as<account_claims>(token, "not account claim");
+result<account_claims> decode_account_jwt(std::string_view token, const key_directory& known) {
+  return claims_as<account_claims>(decode_jwt(token, known), "not account claim");
 }
-result<user_claims> decode_user_jwt(std::string_view token) {
-  return decode_as<user_claims>(token, "not user claim");
+result<user_claims> decode_user_jwt(std::string_view token, const key_directory& known) {
+  return claims_as<user_claims>(decode_jwt(token, known), "not user claim");
 }
-result<activation_claims> decode_activation_jwt(std::string_view token) {
-  return decode_as<activation_claims>(token, "not activation claim");
+result<activation_claims> decode_activation_jwt(std::string_view token, const key_directory& known) {
+  return claims_as<activation_claims>(decode_jwt(token, known), "not activation claim");
 }
 result<authorization_request_claims> decode_authorization_request_jwt(std::string_view token) {
-  return decode_as<authorization_request_claims>(token, "not an authorization request claim");
+  return claims_as<authorization_request_claims>(decode_jwt(token),
+                                                 "not an authorization request claim");
 }
-result<authorization_response_claims> decode_authorization_response_jwt(std::string_view token) {
-  return decode_as<authorization_response_claims>(token, "not an authorization response claim");
+result<authorization_response_claims> decode_authorization_response_jwt(
+    std::string_view token, const key_directory& known) {
+  return claims_as<authorization_response_claims>(decode_jwt(token, known),
+                                                  "not an authorization response claim");
 }
 
-result<generic_claims> decode_generic_jwt(std::string_view token) {
+result<account_claims> preview_account_jwt(std::string_view token) {
+  return claims_as<account_claims>(preview_jwt(token), "not account claim");
+}
+result<user_claims> preview_user_jwt(std::string_view token) {
+  return claims_as<user_claims>(preview_jwt(token), "not user claim");
+}
+result<activation_claims> preview_activation_jwt(std::string_view token) {
+  return claims_as<activation_claims>(preview_jwt(token), "not activation claim");
+}
+
+result<generic_claims> preview_generic_jwt(std::string_view token) {
   json_reader reader;
   const auto opened = open_token(token, reader);
   if (!opened) return opened.error();
+  if (opened->involves_ml_dsa)
+    if (const auto typed = read_opened_token(*opened); !typed) return typed.error();
   auto claims = read_generic_claims(opened->claims);
   if (!claims) return claims.error();
+  claims->data.algorithm = opened->algorithm;
   // The legacy name may also head a token of version 2.
   const any_claims any{*claims};
-  if (auto fine = verify(opened->chunks, any, opened->is_legacy); !fine)
-    if (!opened->is_legacy || !verify(opened->chunks, any, false)) return fine.error();
-  claims->data.legacy_algorithm = opened->is_legacy;
+  if (auto fine = verify(opened->chunks, any, opened->is_legacy()); !fine)
+    if (!opened->is_legacy() || !verify(opened->chunks, any, false)) return fine.error();
+  return claims;
+}
+
+result<generic_claims> decode_generic_jwt(std::string_view token, const key_directory& known) {
+  auto claims = preview_generic_jwt(token);
+  if (!claims) return claims;
+  if (auto fine = verify_previewed(token, claims->data, known); !fine) return fine.error();
   return claims;
 }
 
@@ -229,17 +313,17 @@ result<void> check_jwt_algorithm(std::string_view token, const algorithm_list& a
   json_reader reader;
   const auto opened = open_token(token, reader);
   if (!opened) return opened.error().code == errc::unauthorized ? opened.error() : result<void>();
-  if (check_algorithm(allowed, true)) return {};
-  // Version 1 does not sign its header, so anybody can put the newer name there.
-  const auto claims = read_claims(opened->claims);
-  return check_algorithm(allowed, opened->is_legacy || (claims && signs_claims_only(*opened, *claims)));
+  if (!opened->involves_ml_dsa && allows_algorithm(allowed, signature_algorithm::legacy)) return {};
+  const auto claims = read_opened_token(*opened);
+  if (!claims && opened->involves_ml_dsa) return claims.error();
+  return check_algorithm(allowed, claims ? data_of(claims->claims).algorithm : opened->algorithm);
 }
 
 // -- encoding --------------------------------------------------------------------------------------
 
-std::string encode_jwt(claims_data data, std::string_view nats_json, const nkey_pair& issuer,
+std::string encode_jwt(claims_data data, std::string_view nats_json, const key_signer& issuer,
                        int64_t now_s) {
-  data.issuer = issuer.public_key();
+  data.issuer = issuer.id();
   data.issued_at = now_s;
   data.id.clear();
   data.id = id_of(data, nats_json);
@@ -250,12 +334,13 @@ std::string encode_jwt(claims_data data, std::string_view nats_json, const nkey_
   w.key("nats");
   w.raw(nats_json);
   w.end_object();
-  std::string token = base64url_encode(R"({"typ":"JWT","alg":"ed25519-nkey"})");
+  const std::string algorithm(algorithm_name(issuer.algorithm()));
+  std::string token = base64url_encode(R"({"typ":"JWT","alg":")" + algorithm + "\"}");
   token += '.';
   token += base64url_encode(json);
-  const nkey_signature signature = issuer.sign(token);
+  const std::string signature = issuer.sign(token, {});
   token += '.';
-  token += base64url_encode({reinterpret_cast<const char*>(signature.data()), signature.size()});
+  token += base64url_encode(signature);
   return token;
 }
 
@@ -270,6 +355,7 @@ void write(json_writer& w, const authorization_request_claims::server_id& s) {
   w.member_if("cluster", s.cluster);
   w.member_if("tags", s.tags);
   w.member_if("xkey", s.xkey);
+  w.member_if("public_key", s.public_key);
   w.end_object();
 }
 
@@ -321,7 +407,7 @@ void write(json_writer& w, const authorization_request_claims::client_tls& t) {
 } // namespace
 
 std::string encode_authorization_request(const authorization_request_claims& claims,
-                                         const nkey_pair& server, int64_t now_s) {
+                                         const key_signer& server, int64_t now_s) {
   std::string nats;
   json_writer w(nats);
   w.begin_object();

@@ -24,17 +24,7 @@ bool is_role(uint8_t prefix) {
 
 error bad_nkey(const char* why) { return {errc::malformed, why}; }
 
-/// Appends the checksum and writes the whole in base32.
-std::string seal(std::vector<uint8_t> bytes) {
-  const uint16_t crc = crc16(bytes);
-  bytes.push_back(static_cast<uint8_t>(crc & 0xFF));
-  bytes.push_back(static_cast<uint8_t>(crc >> 8));
-  std::string text = base32_encode(bytes);
-  sodium_memzero(bytes.data(), bytes.size());
-  return text;
-}
-
-/// Undoes `seal`: the bytes without their checksum, which must be right.
+/// Undoes `nkey_text`: the bytes without their checksum, which must be right.
 result<std::vector<uint8_t>> unseal(std::string_view text) {
   const result<std::string> decoded = base32_decode(text);
   if (!decoded) return decoded.error();
@@ -48,6 +38,15 @@ result<std::vector<uint8_t>> unseal(std::string_view text) {
 }
 
 } // namespace
+
+std::string nkey_text(std::vector<uint8_t> bytes) {
+  const uint16_t crc = crc16(bytes);
+  bytes.push_back(static_cast<uint8_t>(crc & 0xFF));
+  bytes.push_back(static_cast<uint8_t>(crc >> 8));
+  std::string text = base32_encode(bytes);
+  sodium_memzero(bytes.data(), bytes.size());
+  return text;
+}
 
 uint16_t crc16(std::span<const uint8_t> bytes) {
   unsigned crc = 0;
@@ -100,7 +99,7 @@ result<std::string> base32_decode(std::string_view text) {
 std::string encode_public_nkey(nkey_role role, const nkey_public& key) {
   std::vector<uint8_t> bytes{static_cast<uint8_t>(role)};
   bytes.insert(bytes.end(), key.begin(), key.end());
-  return seal(std::move(bytes));
+  return nkey_text(std::move(bytes));
 }
 
 namespace {
@@ -133,7 +132,7 @@ bool has_small_order(const nkey_public& key) {
 } // namespace
 
 result<decoded_public_nkey> decode_public_nkey(std::string_view text) {
-  if (auto usable = check_not_post_quantum(text); !usable) return usable.error();
+  if (auto usable = check_key_supported(text); !usable) return usable.error();
   if (text.size() != nkey_public_chars) return bad_nkey("nkey: wrong length");
   const auto bytes = unseal(text);
   if (!bytes) return bytes.error();
@@ -150,6 +149,16 @@ result<decoded_public_nkey> decode_public_nkey(std::string_view text) {
 bool is_public_nkey(std::string_view text, nkey_role role) {
   const auto key = decode_public_nkey(text);
   return key && key->role == role;
+}
+
+bool is_nkey_id(std::string_view text, nkey_role role) {
+  return is_public_nkey(text, role) || ml_dsa_role(text, post_quantum_form::id) == role;
+}
+
+std::optional<nkey_role> public_key_role(std::string_view text) {
+  if (const auto role = ml_dsa_role(text, post_quantum_form::public_key)) return role;
+  if (const auto key = decode_public_nkey(text)) return key->role;
+  return {};
 }
 
 nkey_pair nkey_pair::generate(nkey_role role) {
@@ -171,7 +180,7 @@ nkey_pair nkey_pair::from_raw_seed(nkey_role role, const std::array<uint8_t, nke
 }
 
 result<decoded_public_nkey> decode_nkey_seed(std::string_view seed_text) {
-  if (auto usable = check_not_post_quantum(seed_text); !usable) return usable.error();
+  if (auto usable = check_key_supported(seed_text); !usable) return usable.error();
   if (seed_text.size() != nkey_seed_chars) return bad_nkey("nkey seed: wrong length");
   auto bytes = unseal(seed_text);
   if (!bytes) return bytes.error();
@@ -205,7 +214,7 @@ std::string nkey_pair::seed() const {
   std::vector<uint8_t> bytes{static_cast<uint8_t>(seed_prefix | role >> 5),
                              static_cast<uint8_t>((role & 31) << 3)};
   bytes.insert(bytes.end(), seed_.begin(), seed_.end());
-  return seal(std::move(bytes));
+  return nkey_text(std::move(bytes));
 }
 
 nkey_signature nkey_pair::sign(std::string_view message) const {

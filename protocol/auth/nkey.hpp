@@ -8,9 +8,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/result.hpp"
 
@@ -45,8 +47,12 @@ result<decoded_public_nkey> decode_public_nkey(std::string_view text);
 /// A seed's role and its bytes, which the caller wipes.
 result<decoded_public_nkey> decode_nkey_seed(std::string_view seed_text);
 
-/// True if `text` is a well-formed public key of that role.
+/// True if `text` is a well-formed Ed25519 or curve key of that role.
 bool is_public_nkey(std::string_view text, nkey_role role);
+/// The same, or an ML-DSA ID where OpenSSL has ML-DSA: the name of an account, a user or a server.
+bool is_nkey_id(std::string_view text, nkey_role role);
+/// The role of a whole public key, also of ML-DSA where OpenSSL has it. Nothing for other texts.
+std::optional<nkey_role> public_key_role(std::string_view text);
 
 /// A private key and its public half. Wipes its seed when it goes. Not for nkey_role::curve.
 class nkey_pair {
@@ -78,8 +84,8 @@ private:
 bool verify_nkey(const nkey_public& key, std::string_view message,
                  std::span<const uint8_t> signature);
 
-/// A server's identity: its id is the public key, "N" and 55 characters more.
-inline nkey_pair generate_server_identity() { return nkey_pair::generate(nkey_role::server); }
+/// Appends the checksum, writes the whole in base32 and wipes the bytes.
+std::string nkey_text(std::vector<uint8_t> bytes);
 
 /// CRC-16/XMODEM, the checksum inside keys.
 uint16_t crc16(std::span<const uint8_t> bytes);

@@ -41,8 +41,7 @@ struct world {
     options.authorization.callout->account = "AUTH";
     options.authorization.callout->auth_users = {"auth"};
     if (change) change(options);
-    keys = std::make_shared<node_keys>(
-      node_keys{nkey_pair::generate(nkey_role::server), curve_key::generate()});
+    keys = std::make_shared<node_keys>(nkey_pair::generate(nkey_role::server), curve_key::generate());
     callout_environment env;
     env.keys = keys;
     env.server.id = keys->identity.public_key();

@@ -125,11 +125,11 @@ TEST_CASE("A signature holds for its message and key only", "[protocol][nkey]") 
 }
 
 TEST_CASE("A server's identity is N and 55 characters more", "[protocol][nkey]") {
-  const nkey_pair server = generate_server_identity();
+  const nkey_pair server = nkey_pair::generate(nkey_role::server);
   CHECK(server.public_key().size() == 56);
   CHECK(server.public_key()[0] == 'N');
   CHECK(is_public_nkey(server.public_key(), nkey_role::server));
-  CHECK(generate_server_identity().public_key() != server.public_key());
+  CHECK(nkey_pair::generate(nkey_role::server).public_key() != server.public_key());
 }
 
 TEST_CASE("Base32 has no padding and reads what it wrote", "[protocol][nkey]") {

@@ -17,7 +17,7 @@ bool awaits_claims(const stream_catalog& local, const stream_assignment& stream)
   if (at == local.accounts.end()) return false;
   const account_entry& of = at->second;
   return of.share.empty() && of.streams.contains(stream.name) && !(of.it && of.it->rules()->claims)
-         && is_public_nkey(stream.account, nkey_role::account);
+         && is_nkey_id(stream.account, nkey_role::account);
 }
 
 std::shared_ptr<const peer_wish> wish_of(const stream_assignment& stream, const apply_plan& plan,
