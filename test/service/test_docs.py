@@ -4,6 +4,7 @@ A block that begins with a comment naming a file (`# my.conf`) is that file. Eve
 its own, and another node where it says `troupe -c my.conf`; what it exports holds for all that follows. Clocks and durations may differ, `...` stands for anything, on a line or as one for any number of lines.
 The installed tools are in PATH, and their prefix stands for /usr. `troupe-cluster` and `deploy/cluster` start their nodes on free ports,
 which then stand for 4222 and up. `wait` waits for the commands that end with `&`.
+A document that says `troupe -c my.conf &` runs its own nodes: its files get free ports for those of 127.0.0.1.
 """
 
 import glob
@@ -22,7 +23,7 @@ from pathlib import Path
 ROOT = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 sys.path.insert(0, os.path.join(ROOT, "test", "wire"))
 
-from harness import Server, server_binary, wait_until  # noqa: E402
+from harness import Server, free_port, server_binary, wait_until  # noqa: E402
 from harness.mqtt import mqtt_port  # noqa: E402
 from harness.peer import nats_tool  # noqa: E402
 from prefix import install_tools  # noqa: E402
@@ -32,6 +33,8 @@ FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
 STAYS = re.compile(r"nats (sub|reply) |mosquitto_sub (?!.* -c )")  # with a session (-c), its messages wait for it
 CLUSTER = re.compile(r"((\./)?deploy/|troupe-)cluster( start)?($| -(?!-?h))")
 NODE = re.compile(r"\S*troupe -c (\S+\.conf)$")
+OWN_NODE = re.compile(r"^\$ troupe -c \S+\.conf &$", re.M)
+PORT = re.compile(r"(?<=127\.0\.0\.1[: ])[468]22\d\b")
 
 
 def commands(block):
@@ -73,12 +76,16 @@ class Document:
     def __init__(self, case, path, prefix):
         self.case, self.prefix = case, prefix
         with open(path, encoding="utf-8") as f:
-            self.blocks = FENCE.findall(f.read())
+            text = f.read()
+        self.blocks = FENCE.findall(text)
         self.folder = tempfile.mkdtemp(prefix="docs-")
         case.addCleanup(shutil.rmtree, self.folder)
         self.serve()
+        self.has_own_nodes = OWN_NODE.search(text) is not None
+        if self.has_own_nodes:
+            self.ports |= {port: free_port() for port in set(PORT.findall(text))}
         self.env = {**os.environ, "PATH": f"{prefix}/bin:" + os.environ["PATH"], "HOME": self.folder}
-        for name in ("XDG_CONFIG_HOME", "XDG_STATE_HOME", "NATS_URL"):
+        for name in ("XDG_CONFIG_HOME", "XDG_STATE_HOME", "NATS_URL", "NATS_CA", "NATS_USER", "NATS_PASSWORD"):
             self.env.pop(name, None)
         self.background = []
         self.waiting = []  # (process, command, what it shows)
@@ -105,7 +112,7 @@ class Document:
         command = re.sub(r"(?<![\w./])(\./)?deploy/", f"{ROOT}/deploy/", command)
         command = re.sub(r"/usr(?=/(bin|share|share/doc)/troupe)", str(self.prefix), command)
         command = command.replace("-p 1883", f"-p {self.ports.get('1883', 1883)}")
-        return re.sub(r"(?<=127\.0\.0\.1[: ])[48]22\d\b", lambda port: str(self.ports.get(port[0], port[0])), command)
+        return PORT.sub(lambda port: str(self.ports.get(port[0], port[0])), command)
 
     def start(self, command):
         env = {"NATS_URL": f"nats://127.0.0.1:{self.ports['4222']}", **self.env}
@@ -134,6 +141,7 @@ class Document:
         for kind, body in self.blocks:
             name = re.match(r"# (\w+\.conf)\n", body)
             if name:
+                body = self.local(body) if self.has_own_nodes else body
                 with open(os.path.join(self.folder, name[1]), "w", encoding="utf-8") as f:
                     f.write(body.replace("mqtt { port: 1883 }", "mqtt { host: 127.0.0.1, port: -1 }"))
             for command, shown in commands(body) if kind == "console" else []:
