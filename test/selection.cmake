@@ -32,6 +32,7 @@ troupe_list(TROUPE_THOROUGH wire
 troupe_list(TROUPE_THOROUGH wire replicas_volumes)
 troupe_list(TROUPE_THOROUGH wire import_crash migrate_kills)
 troupe_list(TROUPE_THOROUGH wire mqtt_long)
+troupe_list(TROUPE_THOROUGH wire ml_dsa)
 troupe_list(TROUPE_THOROUGH wire admin_tools_build nsc nsc_manual varz_files differential_live)
 troupe_list(TROUPE_THOROUGH wire ocsp_links)
 troupe_list(TROUPE_THOROUGH wire tokens_keycloak tokens_kubernetes ui_login)

@@ -1,4 +1,4 @@
-"""allowed_algorithms binds every JWT, and post-quantum keys are refused with the reason wherever they stand."""
+"""allowed_algorithms binds every JWT, and keys that OpenSSL lacks are refused with the reason wherever they stand."""
 
 import json
 import signal
@@ -8,13 +8,16 @@ from harness import RawClient, Server, connect_line, msg, pub, run_binary, wait_
 from harness.callout import VIOLATION, CalloutCase, response, user_of
 from harness.leaf_case import LeafCase, remote
 from harness.nkeys import ACCOUNT, CURVE, OPERATOR, USER, Key, Operator, PostQuantumKey, creds, user_jwt, with_header
+from harness.openssl import system_has_ml_dsa
 from harness.reload_case import troupe_only
 from test_claims import FULL, ClaimsCase
 
-REASON = "ML-DSA-44 is not supported: Troupe has no post-quantum keys, whatever the version of OpenSSL; use Ed25519 keys"
+REASON = "ML-DSA-44 needs OpenSSL 3.5 or newer; this is 3."
 EXCLUDED = 'jwt: algorithm not allowed: "ed25519"'
 NO_LEGACY = "allowed_algorithms: ed25519-nkey\n"
 UPDATE = "$SYS.REQ.CLAIMS.UPDATE"
+
+without_ml_dsa = unittest.skipIf(system_has_ml_dsa(), "this OpenSSL has ML-DSA: see test_ml_dsa.py")
 
 
 def legacy(signer: Key, token: str) -> str:
@@ -134,6 +137,8 @@ class PostQuantum(TokenCase):
                  f"leafnodes {{ authorization {{ nkey: {user.public} }} }}", leaf(f"nkey: {user.seed}"),
                  leaf(f"credentials: '{server.write('seed.creds', creds(user_jwt(self.a, self.user), user))}'"),
                  leaf(f"credentials: '{server.write('jwt.creds', creds(signed, self.user))}'")]
+        if system_has_ml_dsa():
+            lines = [line for line in lines if "xkey: " in line]
         for number, line in enumerate(lines, 1):
             with self.subTest(line=line[:70]):
                 reason = "X-Wing is not supported: .*; use an X25519 xkey" if "xkey" in line else REASON
@@ -149,6 +154,7 @@ class PostQuantum(TokenCase):
                     self.assertRegex(text, rf"server.conf:2:\d+: .*{reason}")
                     self.assertNotRegex(text, f"{user.seed}|valid")
 
+    @without_ml_dsa
     def test_a_push_is_answered_with_the_reason(self) -> None:
         server, key = self.node(FULL), PostQuantumKey(ACCOUNT)
         scope = {"kind": "user_scope", "key": key.public, "role": "r", "template": {}}
@@ -163,6 +169,7 @@ class PostQuantum(TokenCase):
         self.assertIn("data", self.push(self.sys(server), UPDATE, revoking))
         self.login(server, self.a).expect("PONG\r\n")
 
+    @without_ml_dsa
     def test_a_login_does_not_become_the_sentinel(self) -> None:
         server = self.node("MEM", (self.a, self.op.account(self.a)))
         server.reload(file_of(server) + f"default_sentinel: {user_jwt(self.a, self.user, bearer_token=True)}\n")
@@ -172,6 +179,7 @@ class PostQuantum(TokenCase):
             self.show(server, token).expect_closed(VIOLATION)
             wait_until(lambda n=number: server.log().count(REASON) == n, "the reason in the log")
 
+    @without_ml_dsa
     def test_a_stored_account_with_a_new_key_has_no_users_of_the_old(self) -> None:
         server = self.node(FULL)
         with open(f"{self.dir.name}/jwt/{self.a.public}.jwt", "w", encoding="ascii") as f:
@@ -179,6 +187,7 @@ class PostQuantum(TokenCase):
         self.login(server, self.a).expect_closed(VIOLATION)
         server.wait_log(REASON)
 
+    @without_ml_dsa
     def test_a_stored_system_account_with_a_new_key_stops_the_start(self) -> None:
         server = self.start()
         server.write(f"{self.op.system.public}.jwt", self.op.account(self.op.system, public_key=PostQuantumKey(ACCOUNT).public))
@@ -201,6 +210,7 @@ class PostQuantum(TokenCase):
 
 @troupe_only
 class Leaves(LeafCase):
+    @without_ml_dsa
     def test_an_nkey_login_is_logged_with_the_reason(self) -> None:
         users = f"authorization {{ users: [{{nkey: {Key(USER).public}}}, {{user: u}}] }}\nno_auth_user: u\n"
         hub, key = self.hub(more=users), PostQuantumKey(USER)
@@ -210,6 +220,7 @@ class Leaves(LeafCase):
         self.assertIn(VIOLATION.encode(), self.leaf_peer(hub).hello(nkey=key.public, sig="x").wait_closed())
         wait_until(lambda: hub.log().count(REASON) == 2, "both reasons in the log")
 
+    @without_ml_dsa
     def test_credentials_that_come_after_the_start(self) -> None:
         hub = self.hub()
         spoke = self.spoke(remote(hub, f"credentials: '{hub.dir}/late.creds'"), block='reconnect: "50ms"',

@@ -5,6 +5,7 @@ import unittest
 
 from harness import RawClient, connect_line, msg, pub, wait_until
 from harness.nkeys import ACCOUNT, USER, Key
+from harness.openssl import system_has_ml_dsa
 from harness.reload_case import ReloadOptionCase, troupe_only
 from harness.xkey import CurveKey
 from test_callout import SUBJECT, Request, response, user_of
@@ -313,7 +314,8 @@ class Logins(ReloadOptionCase):
             t.reload("allowed_algorithms: [ED25519, ML-DSA-65, ed25519]\n")
             self.assertEqual([t.varz()[x] for x in ("allowed_algorithms", "key_algorithms", "max_connect_line")],
                              [["ed25519", "ML-DSA-65", "ed25519-nkey"], ["ed25519"], 65536])
-            t.refused("\nallowed_algorithms: ML-DSA-65\n", r"\S*server.conf:2:1: allowed_algorithms: ML-DSA-65 is not supported")
+            if not system_has_ml_dsa():
+                t.refused("\nallowed_algorithms: ML-DSA-65\n", r"\S*server.conf:2:1: allowed_algorithms: ML-DSA-65 needs OpenSSL 3.5")
 
     def test_max_connect_line(self) -> None:
         too_long = "-ERR 'maximum control line exceeded'\r\n"

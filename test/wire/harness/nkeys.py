@@ -96,10 +96,16 @@ def base64url(data):
 class Key:
     """A fresh key of a role; `public` and `seed` are its texts."""
 
+    algorithm = "ed25519-nkey"
+
     def __init__(self, role):
         self._raw = os.urandom(32)
         self.public = _text(bytes([role]) + ed25519_public(self._raw))
         self.seed = _text(bytes([SEED | role >> 5, (role & 31) << 3]) + self._raw)
+
+    @property
+    def id(self):
+        return self.public
 
     def sign(self, message):
         return ed25519_sign(self._raw, message.encode() if isinstance(message, str) else message)
@@ -109,9 +115,9 @@ class Key:
 
     def jwt(self, subject, nats, **more):
         """A token about `subject`, signed by this key; `more` are exp, nbf, name, iat."""
-        claims = {"jti": base64url(os.urandom(12)), "iat": int(time.time()), "iss": self.public, "sub": subject, **more,
+        claims = {"jti": base64url(os.urandom(12)), "iat": int(time.time()), "iss": self.id, "sub": subject, **more,
                   "nats": {"version": 2, **nats}}
-        head = base64url(b'{"typ":"JWT","alg":"ed25519-nkey"}')
+        head = base64url(f'{{"typ":"JWT","alg":"{self.algorithm}"}}'.encode())
         body = f"{head}.{base64url(json.dumps(claims).encode())}"
         return f"{body}.{self.sign_text(body)}"
 
