@@ -29,6 +29,13 @@ peer_verdict verdict_of(X509_STORE_CTX* store, const tls_context& tls) {
 int check_peer(X509_STORE_CTX* store, void* context) {
   const int checked = X509_verify_cert(store);
   if (checked <= 0) return checked;
+  const auto* ssl = static_cast<SSL*>(
+    X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  auto* const to = static_cast<peer_verdict_ptr*>(SSL_get_ex_data(ssl, verdict_index()));
+  if (to == nullptr) {
+    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
+    return 0;
+  }
   peer_verdict_ptr verdict;
   try {
     verdict = std::make_shared<const peer_verdict>(
@@ -36,11 +43,8 @@ int check_peer(X509_STORE_CTX* store, void* context) {
   } catch (const std::exception& e) {
     log::error("An OCSP check of a client failed: {}", e.what());
   }
-  const auto* ssl = static_cast<SSL*>(
-    X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   const bool good = verdict && verdict->good;
-  if (auto* to = static_cast<peer_verdict_ptr*>(SSL_get_ex_data(ssl, verdict_index())))
-    *to = std::move(verdict);
+  *to = std::move(verdict);
   if (good) return 1;
   X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);  // Go's alert too: bad certificate
   return 0;

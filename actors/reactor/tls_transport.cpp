@@ -174,7 +174,7 @@ std::string handshake_problem(SSL* ssl, unsigned long code) {
 }
 
 /// Whether these bytes of a handshake under way are an alert and nothing else, maybe an encrypted one, and behind the
-/// empty message that TLS 1.3 sends for old middleboxes. Nothing else is so short.
+/// empty message that TLS 1.3 sends for old middleboxes. Only a fragment of a message is as short.
 bool is_lone_alert(std::string_view bytes) {
   constexpr size_t head = 5, alert = 2, overhead = 24;  // of encryption: nonce and tag, or the inner type and tag
   constexpr char change_cipher_spec = 20, of_alert = 21, encrypted_record = 23;
@@ -196,7 +196,6 @@ struct engine {
     SSL_set_bio(ssl, bio, bio);
     if (names.empty()) SSL_set_accept_state(ssl);
     else expect_server(ssl, names, tls->options().insecure);
-    if (tls->judges_peers()) keep_verdict_in(ssl, &verdict);
     if (tls->checks_staples()) begin_staple_exchange(ssl, *tls, staples);
   }
   engine(const engine&) = delete;
@@ -206,6 +205,7 @@ struct engine {
   /// Goes on with the handshake as far as `input.given` goes. Any thread.
   void step(bool may_wait = false) {
     staples.may_wait = may_wait;
+    if (tls->judges_peers()) keep_verdict_in(ssl, may_wait ? &verdict : nullptr);
     ERR_clear_error();
     const int ok = SSL_do_handshake(ssl);
     outcome = ok == 1 ? SSL_ERROR_NONE : SSL_get_error(ssl, ok);
@@ -257,7 +257,9 @@ public:
     if (step_due_) return {io_status::would_block, 0, 0};
     if (const io_result r = take_flight(); r.status != io_status::ok) return r;
     // An alert costs nothing, and whoever sends one is gone before another thread has looked at it.
-    const bool alert = !SSL_in_before(ssl_) && SSL_has_pending(ssl_) == 0 && is_lone_alert(engine_->input.given);
+    const bool alert = !SSL_in_before(ssl_) && SSL_has_pending(ssl_) == 0 && !may_complete_checked_certificate()
+                       && is_lone_alert(engine_->input.given);
+    unanswered_bytes_ += engine_->input.given.size();
     if (steps_ == tls_steps::elsewhere && !alert) {
       step_due_ = true;
       return {io_status::would_block, 0, 0};
@@ -271,10 +273,9 @@ public:
     step_due_ = false;
     at_work_ = true;
     engine_->taken.store(false, std::memory_order_relaxed);
-    const tls_context& context = *engine_->tls;
-    // The peer's certificate never comes in the first step.
-    const bool may_wait = (context.judges_peers() || context.checks_staples()) && !SSL_in_before(ssl_);
-    return {[e = engine_, may_wait] { e->step(may_wait); }, may_wait ? context.verifier() : nullptr};
+    // A certificate in the first step was not requested yet, and is refused.
+    const bool may_wait = asks_responders() && !SSL_in_before(ssl_);
+    return {[e = engine_, may_wait] { e->step(may_wait); }, may_wait ? engine_->tls->verifier() : nullptr};
   }
 
   peer_verdict_ptr take_peer_verdict() override {
@@ -398,6 +399,14 @@ private:
     size_t at_ = 0;
   };
 
+  bool asks_responders() const { return engine_->tls->judges_peers() || engine_->tls->checks_staples(); }
+
+  /// The encrypted last fragment of a certificate can look like an alert.
+  bool may_complete_checked_certificate() const {
+    constexpr size_t change_cipher_spec_bytes = 6;
+    return unanswered_bytes_ > change_cipher_spec_bytes && asks_responders();
+  }
+
   /// ok: there is something for a step of the handshake.
   io_result take_flight() {
     if (SSL_in_before(ssl_) && !SSL_is_server(ssl_)) return {};  // the side that has dialed speaks first
@@ -415,6 +424,7 @@ private:
   /// What a step of the handshake came to.
   io_result settle() {
     engine& e = *engine_;
+    if (!e.output.empty()) unanswered_bytes_ = 0;
     encrypted.assign(e.output.begin(), e.output.end());
     e.output = std::string();
     if (e.outcome == SSL_ERROR_SSL) {
@@ -540,6 +550,7 @@ private:
   std::string failure_;
   std::unique_ptr<tls_session> session_;
   std::optional<int> write_error_;
+  size_t unanswered_bytes_ = 0;  // of the peer's handshake, since our last flight
   tls_steps steps_;
   bool below_is_up_ = false;
   bool step_due_ = false;  // there is input for a step that nobody has taken

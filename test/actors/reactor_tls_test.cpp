@@ -111,6 +111,15 @@ public:
     REQUIRE(SSL_use_certificate_file(ssl_, own.cert_file.c_str(), SSL_FILETYPE_PEM) == 1);
     REQUIRE(SSL_use_PrivateKey_file(ssl_, own.key_file.c_str(), SSL_FILETYPE_PEM) == 1);
   }
+  /// Call it after `show`. Copies of the certificate lift the message above the least fragment size.
+  void end_certificate_with_fragment_of(int bytes) {
+    X509* const own = SSL_get_certificate(ssl_);
+    constexpr int entries = 3, message_head = 8, entry_overhead = 5;
+    for (int i = 1; i < entries; ++i) SSL_add1_chain_cert(ssl_, own);
+    const int size = message_head + entries * (entry_overhead + i2d_X509(own, nullptr));
+    SSL_set_max_send_fragment(ssl_, size - bytes);
+  }
+  void use_tls12() { SSL_set_max_proto_version(ssl_, TLS1_2_VERSION); }
   ~peer() {
     SSL_free(ssl_);
     SSL_CTX_free(ctx_);
@@ -310,16 +319,71 @@ std::string judged(const tls_context_ptr& tls, const config::cert_pair& own, pee
   return server->failure();
 }
 
-} // namespace
-
-TEST_CASE("tls transport: a verifier's word decides about a client", "[reactor][ocsp]") {
-  files f;
+config::tls_options with_ocsp_peer(const files& f) {
   config::tls_options o = f.options();
   o.ca_file = o.certs[0].cert_file;
   o.verify = true;
   o.ocsp_peer = config::ocsp_peer_options{};
   o.ocsp_peer->verify = true;
   o.ocsp_peer->ca_timeout = 7s;
+  return o;
+}
+
+/// The input must be left to another thread.
+io_status step_elsewhere(transport& server) {
+  server.handshake();
+  const auto step = server.take_step();
+  REQUIRE(static_cast<bool>(step));
+  step.run();
+  return server.handshake().status;
+}
+
+} // namespace
+
+TEST_CASE("tls transport: only the verifier's threads ask a responder", "[reactor][ocsp]") {
+  files f;
+  const config::tls_options o = with_ocsp_peer(f);
+  auto tls = make_tls_context(o, tls_purpose::clients, std::make_shared<fake_verifier>());
+  REQUIRE(tls);
+  wire w;
+  auto server = make_tls_transport(*tls, std::make_unique<wire_transport>(w), tls_steps::elsewhere);
+  peer client(w);
+  client.show(o.certs[0]);
+
+  SECTION("the last fragment of a certificate is as short as an alert") {
+    client.end_certificate_with_fragment_of(2);
+    client.handshake();
+    io_status last = step_elsewhere(*server);
+    REQUIRE(client.handshake());
+    constexpr size_t alert_record_bytes = 24;
+    bool had_short_record = false;
+    for (std::string rest = w.to_server; !rest.empty();) {
+      const size_t size = 5 + size_t{256} * static_cast<unsigned char>(rest[3]) + static_cast<unsigned char>(rest[4]);
+      had_short_record = had_short_record || size == alert_record_bytes;
+      w.to_server = rest.substr(0, size);
+      rest.erase(0, size);
+      last = step_elsewhere(*server);
+    }
+    CHECK(had_short_record);
+    CHECK(last == io_status::ok);
+  }
+  SECTION("a certificate comes with the ClientHello") {
+    client.use_tls12();
+    client.handshake();
+    wire early = w;
+    step_elsewhere(*server);
+    client.handshake();
+    early.to_server += w.to_server;
+    auto other = make_tls_transport(*tls, std::make_unique<wire_transport>(early), tls_steps::elsewhere);
+    CHECK(step_elsewhere(*other) == io_status::failed);
+    CHECK(other->failure().find("certificate rejected") != std::string::npos);
+    CHECK_FALSE(other->take_peer_verdict());
+  }
+}
+
+TEST_CASE("tls transport: a verifier's word decides about a client", "[reactor][ocsp]") {
+  files f;
+  const config::tls_options o = with_ocsp_peer(f);
   auto verifier = std::make_shared<fake_verifier>();
   auto tls = make_tls_context(o, tls_purpose::clients, verifier);
   REQUIRE(tls);
