@@ -29,8 +29,9 @@ public:
     if (shown.issuer == nullptr)
       return refuse(shown, "failed to get issuer certificate for " + peer_);
     if (shown.der.empty())
-      return shown.has_dialed ? check_at_responder(shown)
-                              : refuse(shown, peer_ + " missing OCSP Staple");
+      return shown.has_dialed || !must_staple(shown.cert)
+                 ? check_at_responder(shown)
+                 : refuse(shown, peer_ + " missing OCSP Staple");
     const auto answer = read_ocsp_answer(shown.der, shown.cert, shown.issuer, now());
     if (!answer)
       return refuse(shown,

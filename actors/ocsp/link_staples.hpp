@@ -1,7 +1,8 @@
 // Checks the OCSP staple of the peer of a route or a gateway.
 //
-// A dialed peer must send one. A dialing peer cannot always (reactor/staple_exchange.hpp), and then
-// its responder is asked. A good response stands in for the staple while it is current, or until a
+// A dialed peer with a must-staple certificate must send one. A dialing peer cannot always
+// (reactor/staple_exchange.hpp), and in 0.1.0 not all servers had to staple. About such peers
+// the responder is asked. A good response stands in for the staple while it is current, or until a
 // reload makes a new check. No peer passes without a good status.
 #pragma once
 

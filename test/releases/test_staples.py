@@ -14,6 +14,10 @@ class Staples(LinkStapleCase):
             seed = self.node(cluster=self.tls(), binary=dialed)
             self.joined(seed, self.node([seed], cluster=self.tls(), binary=dialing))
 
+    def test_a_gateway_that_does_not_staple(self) -> None:
+        west = self.member("west", gateway=self.tls(), binary=NEW)
+        self.joined(west, self.member("east", [west], gateway=self.tls(must_staple=False), binary=OLD))
+
     def test_gateways(self) -> None:
         west = self.member("west", gateway=self.tls(), binary=NEW)
         self.joined(west, self.member("east", [west], gateway=self.tls(), binary=OLD))

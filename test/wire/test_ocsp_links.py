@@ -42,6 +42,12 @@ class Staples(LinkStapleCase):
         self.node([plain], cluster=self.tls()).wait_log("Router peer missing OCSP Staple (CN=peer")
         self.joined(plain, self.node([plain], cluster=self.tls(more="insecure: true")))
 
+    def test_the_responder_decides_about_a_dialed_peer_without_must_staple(self) -> None:
+        good = self.node(cluster=self.tls(must_staple=False))
+        self.joined(good, self.node([good], cluster=self.tls()))
+        revoked = self.node(cluster=self.tls(REVOKED, must_staple=False))
+        self.node([revoked], cluster=self.tls()).wait_log(REVOKED_ROUTE)
+
     def test_a_server_without_a_staple_checks_none(self) -> None:
         plain = self.node(cluster=self.tls(), more="ocsp: false")
         self.joined(plain, self.node([plain], cluster=self.tls(REVOKED, "insecure: true")))

@@ -16,11 +16,11 @@ class LinkStapleCase(GatewayCase):
         self.responder = Responder(CA)
         self.addCleanup(self.responder.close)
 
-    def certificate(self, status: str = GOOD) -> Certificate:
-        """With must-staple. In the default mode its server runs whatever the status is."""
-        made = CA.issue("peer", extensions=self.responder.extension + "\ntlsfeature=status_request")
+    def certificate(self, status: str = GOOD, must_staple: bool = True) -> Certificate:
+        """In the default mode its server runs whatever the status is."""
+        made = CA.issue("peer", extensions=self.responder.extension + ("\ntlsfeature=status_request" if must_staple else ""))
         self.responder.status[serial_of(made)] = status
         return made
 
-    def tls(self, status: str = GOOD, more: str = "") -> str:
-        return f'tls {{ ca_file: "{CA.file}", timeout: 20, {self.certificate(status).config}\n{more}\n}}'
+    def tls(self, status: str = GOOD, more: str = "", must_staple: bool = True) -> str:
+        return f'tls {{ ca_file: "{CA.file}", timeout: 20, {self.certificate(status, must_staple).config}\n{more}\n}}'
