@@ -56,9 +56,9 @@ def other_linux() -> str:
 
 
 def empty_root(package: str) -> str:
-    """The root folder of a minimal Debian of this machine's release, with systemd and the package's dependencies."""
+    """The root folder of a minimal Debian of this machine's release, with systemd, the package's dependencies, and Python for its tools."""
     depends = subprocess.check_output(["dpkg-deb", "--field", package, "Depends"], text=True)
-    names = ["systemd", "dbus", *(entry.split()[0] for entry in depends.split(","))]
+    names = ["systemd", "dbus", "python3", *(entry.split()[0] for entry in depends.split(","))]
 
     def bootstrap(folder: str) -> None:
         subprocess.run(["bash", "-euo", "pipefail", "-c", 'source "$0"; work=$1; bootstrap "${@:2}"', f"{TREE}/deploy/claims/lib.sh", folder,
@@ -66,7 +66,7 @@ def empty_root(package: str) -> str:
                         "--include=" + ",".join(names)], check=True, stdin=subprocess.DEVNULL)
 
     with tempfile.NamedTemporaryFile(buffering=0) as key:
-        key.write(depends.encode())
+        key.write(f"{depends} {names}".encode())
         return os.path.join(installed(cache("empty-root", key.name, "/etc/debian_version"), bootstrap), "root")
 
 
@@ -132,6 +132,12 @@ class Package(unittest.TestCase):
 
         machine.run("dpkg", "--purge", "troupe")
         self.assertEqual(changes(machine) - before, {"/var/lib/troupe/mine"})
+
+    def test_python_is_only_recommended(self) -> None:
+        """Release 0.1.0 needed none, and `dpkg -i` over it fetches nothing."""
+        named = [field for field in ("Pre-Depends", "Depends", "Recommends")
+                 if "python3" in subprocess.check_output(["dpkg-deb", "--field", self.folder + "/first.deb", field], text=True)]
+        self.assertEqual(named, ["Recommends"])
 
     def run_tour(self, machine: Machine) -> None:
         """The installed README's commands as they stand, in one shell. The machine has its own ports."""
