@@ -4,6 +4,9 @@
 // An entry is written after the sync that it tells of, and is never synced. So a crash, a full disk
 // or a release that does not know the file leaves it behind or unreadable, but never ahead.
 //
+// An empty stream parks the numbers in the name of an empty file, which takes no block of the disk.
+// A change of that name costs more than a write, so a stream with messages uses `extent` itself.
+//
 // Waits for the disk. One thread at a time for each folder. Safe on any bytes.
 #pragma once
 
@@ -34,11 +37,13 @@ struct stream_extent {
   log_extent consumers;
 };
 
-std::string extent_path(const std::string& directory);
 result<stream_extent> read_extent(file_system& files, const std::string& directory);
 
 /// A failure is no error, since an older entry is still true.
 void write_extent(file_system& files, const std::string& directory, const stream_marks& messages);
 void write_extent(file_system& files, const std::string& directory, const log_extent& consumers);
+/// Frees the block of the file until the stream has messages again.
+void park_extent(file_system& files, const std::string& directory);
+void remove_extent(file_system& files, const std::string& directory);
 
 } // namespace troupe::storage

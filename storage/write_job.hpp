@@ -92,6 +92,7 @@ private:
   std::shared_ptr<id_files> id_files_; // null while the stream has none
   std::optional<id_save> saved_ids_;
   std::optional<stream_marks> extent_;
+  bool parks_extent_ = false;
   uint64_t number_ = 0;
   stream_seq last_{};
   size_t bytes_ = 0;

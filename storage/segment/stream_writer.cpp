@@ -248,10 +248,12 @@ void stream_writer::close_if_wasted(uint64_t least, unsigned parts) {
 void stream_writer::shrink() {
   if (index_.messages() == 0 && active().end > most_bytes_when_empty) rotate();
   shrinks_ = has_room_ahead_;
+  parks_extent_ = options_.keeps_extent;
 }
 
 void stream_writer::plan_space(write_job& job, open_job& ends, bool sync) {
   job.has_messages_ = std::exchange(has_messages_, false);
+  job.parks_extent_ = std::exchange(parks_extent_, false) && index_.messages() == 0;
   if (std::exchange(shrinks_, false)) {
     has_room_ahead_ = index_.messages() > 0;
     step_of(job, ends, index_.segments.back()).most_ahead = has_room_ahead_ ? room_at_rest : 0;

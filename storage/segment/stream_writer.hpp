@@ -169,7 +169,7 @@ private:
   mutable std::optional<uint64_t> closed_bytes_; // of all segments but the last
 
   stream_marks extent_; // as the last job with one has it
-  bool is_extent_due_ = false;
+  bool is_extent_due_ = false, parks_extent_ = false;
 
   raft::log_position mark_; // none in a stream that was never replicated
   bool has_mark_ = false;   // the last segment

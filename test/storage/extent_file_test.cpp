@@ -121,6 +121,50 @@ TEST_CASE("extent: purged messages are not lost with their segment") {
   CHECK(f.lost == "3");
 }
 
+TEST_CASE("extent: an emptied stream keeps it without a block") {
+  extent_fixture f;
+  REQUIRE((f.add_consumer("first") && f.publish(2)));
+  REQUIRE(f.files.used("s/extent") == 88);
+  f.store->remove_before(stream_seq{3});
+  f.store->shrink();
+  f.store->record_extent();
+  REQUIRE((f.store->commit_here() && f.add_consumer("second")));
+  f.open();
+  CHECK(f.is_sound());
+  CHECK(f.files.used("s/extent") == 0);
+
+  SECTION("deleted files are noticed") {
+    REQUIRE((f.files.remove("s/2.seg") && f.files.remove("s/consumers.log")));
+    f.open();
+    CHECK(f.last() == 2);
+    CHECK(f.lost.empty());
+    CHECK(f.log->notes().size() == 1);
+  }
+  SECTION("the next message moves both entries into the file") {
+    REQUIRE(f.publish(1));
+    CHECK(read_extent(f.files, "s")->consumers.durable > 0);
+    REQUIRE(f.files.remove("s/extent"));
+    CHECK(value(read_extent(f.files, "s")->messages.next) == 1);
+  }
+  SECTION("a replica removes it") {
+    remove_extent(f.files, "s");
+    CHECK(value(read_extent(f.files, "s")->messages.next) == 1);
+  }
+}
+
+TEST_CASE("extent: of several parked ones the oldest counts, and other names do not") {
+  extent_fixture f;
+  for (const char* name : {"extent-10-10-7-5-90", "extent-9-9-7-5-80", "extent-", "extent-2-2-7-5",
+                           "extent-2-2-7-5-80.old", "extent-2-2-7-5-99999999999999999999"})
+    REQUIRE(f.files.create(std::string{"s/"} + name));
+  const auto known = read_extent(f.files, "s");
+  REQUIRE(known);
+  CHECK(value(known->messages.next) == 9);
+  CHECK(known->messages.last_time == 7);
+  CHECK(known->consumers.salt == 5);
+  CHECK(known->consumers.durable == 80);
+}
+
 TEST_CASE("extent: a mirror reports the loss once, and takes the sequences again") {
   extent_fixture f{1, extent_rule::report};
   REQUIRE(f.publish(5));
@@ -133,7 +177,8 @@ TEST_CASE("extent: a mirror reports the loss once, and takes the sequences again
 }
 
 TEST_CASE("extent: a consumer log that is deleted or cut short is reported once") {
-  const bool is_deleted = GENERATE(false, true), is_full = GENERATE(false, true);
+  const bool is_deleted = GENERATE(false, true);
+  const bool is_full = GENERATE(false, true);
   extent_fixture f;
   REQUIRE(f.add_consumer("first"));
   const uint64_t size = read_extent(f.files, "s")->consumers.durable;

@@ -31,13 +31,13 @@ class Space(ConsumerCase):
     def await_at_most(self, kib: int) -> None:
         wait_until(lambda: blocks_of(f"{self.store}/troupe/streams") <= kib << 10, f"streams of {kib} KiB", 30)
 
-    def test_an_emptied_work_queue_keeps_four_blocks(self) -> None:
+    def test_an_emptied_work_queue_keeps_three_blocks(self) -> None:
         self.stream(retention="workqueue")
         self.consumer(ack_wait=LONG)
         for _ in range(50):
             self.assertNotIn("error", self.a.publish("s.a", "x" * 20_000))
         self.ack(*self.reader().pull(batch=50).take(50))
-        self.await_at_most(4 * os.statvfs(self.store).f_frsize >> 10)
+        self.await_at_most(3 * os.statvfs(self.store).f_frsize >> 10)
         self.restart(kill=True)
         self.assertEqual((self.state()["last_seq"], self.info()["ack_floor"]["stream_seq"]), (50, 50))
 

@@ -24,9 +24,7 @@ result<stream_files> open_stream_files(storage::file_system& files,
   const storage::extent_rule rule = extent_rule_of(config, options.kind, is_replica);
   of_store.extent = rule;
   // A repair may replace a replica's files by shorter ones.
-  if (const std::string stale = storage::extent_path(options.directory);
-      is_replica && files.open(stale))
-    (void)files.remove(stale);
+  if (is_replica) storage::remove_extent(files, options.directory);
   const auto [trust, now] = cluster_clock::of_process().read();
   auto messages = open_store(files, std::move(of_store), config.duplicate_window, now, trust);
   if (!messages) return messages.error();
