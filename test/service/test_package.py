@@ -41,14 +41,19 @@ for folder in proc dev; do mount --rbind "/$folder" "$1/$folder"; done
 exec chroot "$1" "${@:3}"
 """
 
+# By processor: the package with the C library of another Linux, and the path of its loader.
+SYSROOTS = {"x86_64": ("sysroot_linux-64", "/lib64/ld-linux-x86-64.so.2"),
+            "aarch64": ("sysroot_linux-aarch64", "/lib/ld-linux-aarch64.so.1")}
+SYSROOT, LOADER = SYSROOTS.get(platform.machine(), ("", ""))
+
 
 def other_linux() -> str:
     """The root folder of a Linux that is no Debian: the C library of Rocky Linux 10, its tools, and nothing else."""
-    root = "x86_64-conda-linux-gnu/sysroot"
+    root = f"{platform.machine()}-conda-linux-gnu/sysroot"
 
     def unpack(folder: str) -> None:
         subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", folder, "--override-channels", "--channel", "conda-forge",
-                        "sysroot_linux-64=2.39"], check=True, stdout=subprocess.DEVNULL)
+                        f"{SYSROOT}=2.39"], check=True, stdout=subprocess.DEVNULL)
         for name in ("mnt", "proc", "dev", "tmp"):
             os.mkdir(os.path.join(folder, root, name))
 
@@ -196,12 +201,13 @@ class Package(unittest.TestCase):
                 self.assertEqual(machine.run("bash", "-c", line).stdout.strip(), offered)
 
     @unittest.skipUnless(shutil.which("micromamba"), "no micromamba, which has the C library of another Linux")
+    @unittest.skipUnless(SYSROOT, "no C library of another Linux is known for this processor")
     def test_archive_on_another_linux(self) -> None:
         root, archive = other_linux(), self.folder + "/archive"
         os.mkdir(archive)
         subprocess.run(["tar", "xzf", *glob.glob(self.folder + "/troupe-*.tar.gz"), "-C", archive, "--strip-components=1"], check=True)
         start = ["unshare", "--mount", "bash", "-c", ELSEWHERE, "elsewhere", root, archive]
-        brought = subprocess.run([*start, "/lib64/ld-linux-x86-64.so.2", "--library-path", "/mnt/lib/troupe", "--list",
+        brought = subprocess.run([*start, LOADER, "--library-path", "/mnt/lib/troupe", "--list",
                                   "/mnt/lib/troupe/libcurl.so.4"], capture_output=True, text=True, check=True).stdout
         self.assertNotIn("not found", brought)
         with open(archive + "/start", "w", encoding="utf-8") as f:
