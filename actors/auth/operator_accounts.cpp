@@ -140,8 +140,11 @@ result<operator_account_ptr> operator_accounts::read_from_source(const std::stri
   auto jwt = fetch_jwt(*from, key);
   if (!jwt && from->may_wait()) env_.log_warning("Account fetch failed: " + jwt.error().context);
   // The provisional system account would put back the key that such a JWT has replaced.
-  if (jwt && key == trusted->system_account)
+  if (jwt && key == trusted->system_account) {
     if (auto usable = check_jwt_algorithm(*jwt, trusted->algorithms); !usable) return usable.error();
+    if (const auto held = preview_account_jwt(*jwt); held && held->identity() != held->data.subject)
+      return read(std::move(*jwt), key, expired_jwt::refused);
+  }
   auto account = jwt ? read(std::move(*jwt), key, expired_jwt::refused)
                      : result<operator_account_ptr>(jwt.error());
   if (account || key != trusted->system_account || !from->may_begin_empty() || had_system_jwt_) return account;

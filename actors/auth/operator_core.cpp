@@ -262,13 +262,23 @@ private:
     return account && is_revoked(account->claims.revocations, shown->data.subject, shown->data.issued_at);
   }
 
+  /// Whether the client of a callout signed its nonce with a key that `allowed` excludes.
+  bool showed_excluded_key(const user_rules& user, const algorithm_list& allowed) const {
+    if (allowed.empty()) return false;
+    const auto shown = preview_user_jwt(user.jwt);
+    if (!shown || check_key_allowed(allowed, shown->data.subject)) return false;
+    const auto account = accounts_->find(shown->account());
+    const user_scope* scope = account ? account->scope_of(shown->data.issuer) : nullptr;
+    return !(scope ? scope->limits.bearer : shown->limits.bearer);
+  }
+
   /// What the service said stays true as long as the account is there and has its key.
   user_rules_ptr renewed_callout(const user_rules& user) const {
     const auto account = accounts_->find(user.account);
     if (!account) return nullptr;
     if (!account->may_sign(user.issuer_key.empty() ? user.account : user.issuer_key)) return nullptr;
     if (scope_changed(user, *account)) return nullptr;
-    if (is_revoked_now(user, *account)) return nullptr;
+    if (is_revoked_now(user, *account) || showed_excluded_key(user, account->algorithms)) return nullptr;
     const callout_part part =
       account->claims.authorization.enabled() ? callout_part::user : callout_part::none;
     auto open = std::make_shared<user_rules>(user);

@@ -306,6 +306,36 @@ class Troupe(MlDsaCase):
         self.rejected(server, user, jwt=issue(old, user, "user"))
         server.wait_log("add its JWT to resolver_preload")
 
+    def test_a_stored_system_account_does_not_get_its_replaced_key_back(self):
+        folder, old_op, old = self.node("ping_max: 3"), Key(OPERATOR), Key(ACCOUNT)
+        folder.write(f"{old.id}.jwt", issue(self.op, old, "account", public_key=self.a.public))
+        config = f"operator: {issue(old_op, old_op, 'operator', system_account=old.id)}\nresolver {{ type: full, dir: '{folder.dir}' }}"
+        done = run_binary("-a", "127.0.0.1", "-p", "-1", "-c", folder.write("t.conf", config), env={**os.environ, **self.env})
+        self.assertIn(f"JWT issuer {self.op.id} is not trusted", done.stderr.decode())
+
+    def test_a_forged_file_admits_no_user_and_blocks_no_push(self):
+        server = self.node(self.trusting())
+        server.write(f"jwt/{self.a.id}.jwt", forged(issue(self.op, self.a, "account")))
+        self.rejected(server, self.user, jwt=self.user_jwt)
+        self.assertIn("data", self.ask(server, UPDATE, self.a_jwt))
+        self.admitted(server, self.user, jwt=self.user_jwt)
+
+    def test_a_reload_closes_a_callout_user_whose_key_it_excludes(self):
+        server = self.node(self.trusting((self.a, issue(self.op, self.a, "account", authorization={"auth_users": [self.user.id]}))))
+        service = self.admitted(server, self.user, jwt=self.user_jwt).send(f"SUB {SUBJECT} 1\r\n").fence()
+
+        def placed(key, **nats):
+            c = self.login(server, key, jwt=issue(self.a, key, "user", **nats))
+            request = Request(service.read_op())
+            service.send(pub(request.reply, response(self.a, request, user_of(self.a, request, None))))
+            return c.expect(PONG)
+
+        goes, bearer, stays = placed(Key(USER)), placed(Key(USER), bearer_token=True), placed(MlDsaKey(USER))
+        server.reload(config_of(server) + "allowed_algorithms: [ML-DSA-44]")
+        goes.wait_closed()
+        bearer.fence()
+        stays.fence()
+
 
 if __name__ == "__main__":
     unittest.main()
