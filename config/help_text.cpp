@@ -91,7 +91,7 @@ Commands, each with its own --help:
   troupe reload    Reload the configuration of a running server and print the result
   troupe status    Show the problems, figures, peers and links of a server
   troupe top       Show problems, rates and connections until interrupted
-  troupe cluster   End a server's wait for others, so that it founds its JetStream cluster
+  troupe cluster   Bootstrap, rescue or upgrade a JetStream cluster
   troupe migrate   Move the streams of a running nats-server cluster here
   troupe backup    Save all streams of a running server or its cluster
   troupe restore   Restore the streams of a backup

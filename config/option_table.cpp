@@ -98,7 +98,7 @@ constexpr option_row top[] = {
     {"", "max_connections max_conn", integer, "65536", live, built,
      "Client connections, 0 for none at all."},
     {"", "max_subscriptions max_subs", integer, "0", live, built,
-     "Subscriptions of one connection, 0 for any.", "", &o::max_subscriptions},
+     "Subscriptions of one connection, 0 for unlimited.", "", &o::max_subscriptions},
     {"", "max_sub_tokens max_subscription_tokens", integer, "0", live, built,
      "Tokens in a subscription's subject.", "", &o::max_sub_tokens, 1, 255},
     {"", "max_closed_clients", integer, "10000", restart, built, "Closed connections in /connz.",

@@ -52,7 +52,7 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
   return {
       {"cluster",
        "<command> [<pid>|<pid file>]",
-       "Found, rescue or upgrade a JetStream cluster",
+       "Bootstrap, rescue or upgrade a JetStream cluster",
        "found: ends a server's wait for others. Use it on one server, and only if the missing ones "
        "have no streams of a cluster: two clusters with streams never merge.\n"
        "rescue <stream>|--all: a stream without a quorum goes on from its longest replica that is "

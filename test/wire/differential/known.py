@@ -1,4 +1,4 @@
-"""What differs on purpose (docs/reference/features.md) and cannot be kept out of sessions: how it is read so that it does not count."""
+"""What differs on purpose (docs/reference/differences.md) and cannot be kept out of sessions: how it is read so that it does not count."""
 
 import re
 
