@@ -9,6 +9,7 @@
 #include "http/render.hpp"
 #include "http/status/migration_status.hpp"
 #include "http/status/problem.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/json/value.hpp"
 #include "protocol/utf8.hpp"
@@ -46,18 +47,23 @@ std::string bytes_at(json_value in, std::string_view path) {
   return format_bytes(in.at(path).amount());
 }
 
+/// Long names are cut, but never the ID of a server, an account or a user.
+size_t widest_cell(std::string_view text) {
+  const auto key = read_post_quantum_key(text);
+  return key && key->form == post_quantum_form::id ? text.size() : nkey_public_chars;
+}
+
 /// The first row is the head; without another there is no table.
 std::string text_table(const text_rows& rows) {
-  constexpr size_t widest = 56; // a server id
   if (rows.size() < 2) return {};
   std::vector<size_t> widths(rows.front().size());
   for (const auto& row : rows)
     for (size_t i = 0; i < row.size(); ++i)
-      widths[i] = std::clamp(row[i].size(), widths[i], widest);
+      widths[i] = std::max(widths[i], std::min(row[i].size(), widest_cell(row[i])));
   std::string out = "\n";
   for (const auto& row : rows) {
     for (size_t i = 0; i + 1 < row.size(); ++i)
-      out += fmt::format("{:{}.{}}  ", row[i], widths[i], widest);
+      out += fmt::format("{:{}.{}}  ", row[i], widths[i], widest_cell(row[i]));
     out += row.back();
     out.resize(out.find_last_not_of(' ') + 1);
     out += '\n';
@@ -188,7 +194,7 @@ std::string connections_text(json_value before, json_value now, double seconds) 
     const std::string account = printable_at(c, "/account");
     rows.push_back({whole_at(c, "/cid"), printable_at(c, "/ip"), whole_at(c, "/subscriptions"),
                     bytes_at(c, "/pending_bytes"), rate("/in_msgs"), rate("/out_msgs"),
-                    account.empty() ? "$G" : account, printable_at(c, "/authorized_user"),
+                    account.empty() ? "$G" : account, nkey_id(printable_at(c, "/authorized_user")),
                     printable_at(c, "/name")});
   }
   return text_table(rows);

@@ -1,6 +1,7 @@
 #include "actors/observe/units.hpp"
 #include "http/status/problem_rules.hpp"
 #include "http/status/status_text.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "test/catch.hpp"
 #include "test/http/fake_source.hpp"
 
@@ -217,6 +218,23 @@ TEST_CASE("status: the text counts in the singular, and has errors of links that
        {"1 connection, 0 sub", "1 stream, 2 consumers", "every 2m0s; a sync takes 1.2ms", "new"})
     CHECK(report->text.find(part) != std::string::npos);
   CHECK(report->text.find("old") == std::string::npos);
+}
+
+TEST_CASE("status: tables have whole ML-DSA IDs, and cut other long names", "[http]") {
+  const auto key_of = [](nkey_role role) {
+    return encode_post_quantum_key("ML-DSA-87", role, std::string(2592, 'k'));
+  };
+  const std::string server = nkey_id(key_of(nkey_role::server)), user = key_of(nkey_role::user);
+  REQUIRE(server.size() == 111);
+  top_sample sample;
+  sample.statusz = R"({"problems": [], "peers": [{"status": "down", "server_name": ")" + server
+                   + R"("}, {"status": "down", "server_name": ")" + std::string(80, 'x') + "\"}]}";
+  sample.connz = R"({"connections": [{"name": "app", "authorized_user": ")" + user + "\"}]}";
+  const auto status = report_status(sample.statusz), top = report_top(sample, sample);
+  REQUIRE((status && top));
+  for (const std::string& cell : {server, std::string(56, 'x') + std::string(55, ' ')})
+    CHECK(status->text.find('\n' + cell + "  down\n") != std::string::npos);
+  CHECK(top->text.find(nkey_id(user) + "  app\n") != std::string::npos);
 }
 
 TEST_CASE("status: a span has three digits", "[http]") {
