@@ -438,7 +438,8 @@ std::vector<std::string> callout_complaints(const config::server_options& option
                        || std::any_of(a.users.begin(), a.users.end(), [&](const auto& u) {
                             return u.name == name || u.nkey == name;
                           });
-    if (!found) out.push_back("Authorization callout user " + go_quote(name) + " not valid");
+    if (!found)
+      out.push_back("Authorization callout user " + go_quote(nkey_id(name)) + " not valid");
   }
   return out;
 }

@@ -51,7 +51,7 @@ void leaf_registry::conclude_login(leaf_member& link, const auth_decision& verdi
     return join(link, account_of(*rules_, *verdict.user));
   }
   node_.counters[reactor::current()->index()]->auth_errors.add(1);
-  const std::string& user = link.shown_user;
+  const std::string user = nkey_id(link.shown_user);
   const std::string why = verdict.why.empty() ? std::string(to_text(verdict.reason)) : verdict.why;
   observe::audit({{}, user, from, {}, "login", leaf_name, why});
   link.complain("authentication error" + (user.empty() ? "" : " - User " + go_quote(user)));

@@ -5,6 +5,7 @@
 #include <set>
 #include <string_view>
 
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe {
@@ -64,7 +65,7 @@ private:
 std::vector<std::string> subject_warnings(const config::server_options& options) {
   complaints found;
   for (const config::user_options& user : options.authorization.users)
-    found.check(user.perms, "user " + go_quote(user.name.empty() ? user.nkey : user.name));
+    found.check(user.perms, "user " + go_quote(user.name.empty() ? nkey_id(user.nkey) : user.name));
   for (const config::account_options& account : options.accounts) {
     const std::string whose = "account " + go_quote(account.name);
     found.check(account.default_permissions, whose);

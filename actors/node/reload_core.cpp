@@ -12,6 +12,7 @@
 #include "config/operator_checks.hpp"
 #include "config/option_table.hpp"
 #include "config/slow_consumer_policy.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe {
@@ -74,7 +75,7 @@ std::string configured_no_auth_user(const server_options& o) {
 
 /// An option's value as Go prints it. Blocks, which may hold secrets, have none.
 std::string value_text(const option_row& row, const server_options& o) {
-  if (row.name() == "no_auth_user") return configured_no_auth_user(o);
+  if (row.name() == "no_auth_user") return nkey_id(configured_no_auth_user(o));
   if (row.name() == "max_connect_line") return text_of(config::connect_line_bound(o));
   if (row.field.index() != 0)
     return std::visit(
@@ -154,7 +155,7 @@ std::string keys_missing(const std::vector<std::string>& list,
   std::string out;
   for (auto& key : list)
     if (std::find(other.begin(), other.end(), key) == other.end())
-      out += (out.empty() ? "" : " ") + go_quote(key);
+      out += (out.empty() ? "" : " ") + go_quote(nkey_id(key));
   return out.empty() ? out : "[" + out + "]";
 }
 
@@ -311,7 +312,8 @@ result<void> check_special(const option_row& row, const server_options& before,
     const auto& users = after.authorization.users;
     const bool still_there = std::any_of(users.begin(), users.end(),
                                          [&](auto& user) { return user.name == gone || user.nkey == gone; });
-    if (!gone.empty() && (still_there || !now.empty())) return refuse_change("NoAuthUser", gone, now);
+    if (!gone.empty() && (still_there || !now.empty()))
+      return refuse_change("NoAuthUser", nkey_id(gone), nkey_id(now));
   }
   // A listener moves, but is neither opened nor closed for good.
   if (name == "websocket" && (before.websocket.port == 0) != (after.websocket.port == 0))

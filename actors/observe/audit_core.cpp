@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/json/writer.hpp"
 
 namespace troupe::observe {
@@ -26,7 +27,7 @@ std::string audit_members(const audit_event& event) {
     else append_json_string(out, std::string(text.substr(0, longest_text)) + "...");
   };
   add("identity", event.identity);
-  add("name", event.name);
+  add("name", nkey_id(event.name));
   add("address", event.address);
   add("account", event.account);
   add("action", event.action);

@@ -4,6 +4,8 @@
 #include <mutex>
 #include <utility>
 
+#include "protocol/auth/post_quantum.hpp"
+
 namespace troupe::observe {
 namespace {
 
@@ -19,6 +21,7 @@ bool is_repetition(const incident& a, const incident& b) {
 } // namespace
 
 void incident_table::add(incident event, wall_time now) {
+  event.user = nkey_id(event.user);
   for (std::string* text :
        {&event.reason, &event.account, &event.user, &event.client_name, &event.detail})
     if (text->size() > text_bytes_max) *text = text->substr(0, text_bytes_max) + "...";

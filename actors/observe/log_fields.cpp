@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/json/writer.hpp"
 
 namespace troupe::log {
@@ -27,7 +28,7 @@ std::string field_scope::json_members() {
   add("ip", f.ip);
   add("name", f.name);
   add("account", f.account);
-  add("user", f.user);
+  add("user", nkey_id(f.user));
   add("subject", f.subject);
   add("reason", f.reason);
   return out;

@@ -14,6 +14,7 @@
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
 #include "actors/session/websocket_stage.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/client/redact.hpp"
 #include "protocol/host_port.hpp"
@@ -128,13 +129,13 @@ std::string client_report::identity(const connect_options& who) const {
   const client_profile& p = *profile_;
   const user_rules_ptr& rules = client_.access.rules();
   const bool by_token = rules && !rules->jwt.empty();
-  if (rules && (rules->by_callout || rules->token)) return "user:" + p.user;
-  if (!who.nkey.empty()) return "nkey:" + who.nkey;
+  if (rules && (rules->by_callout || rules->token)) return "user:" + nkey_id(p.user);
+  if (!who.nkey.empty()) return "nkey:" + nkey_id(who.nkey);
   if (!who.user.empty()) return "user:" + (by_token ? who.user : p.user);
   if (by_token) return "jwt:" + p.user;
   if (!who.auth_token.empty()) return "token";
   if (!p.identity.empty() || !rules || p.user.empty()) return p.identity;
-  return (rules->nkey.empty() ? "user:" : "nkey:") + p.user;
+  return (rules->nkey.empty() ? "user:" : "nkey:") + nkey_id(p.user);
 }
 
 // -- traffic
@@ -238,7 +239,7 @@ void client_report::log_debug(std::string_view text) const {
 }
 
 void client_report::log_refused(const connect_options& who) const {
-  if (!who.nkey.empty()) log_login_failure("nkey:" + who.nkey);
+  if (!who.nkey.empty()) log_login_failure("nkey:" + nkey_id(who.nkey));
   else if (!who.user.empty()) log_login_failure("user:" + who.user);
   else if (!who.jwt.empty())
     log_login_failure(profile_ && !profile_->user.empty() ? "jwt:" + profile_->user : "");

@@ -9,6 +9,7 @@
 #include "http/render.hpp"
 #include "http/status/replica_rules.hpp"
 #include "http/status/store_rules.hpp"
+#include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 
@@ -285,7 +286,7 @@ private:
     f.variant = std::to_string(c.cid);
     f.patience = client_patience;
     f.account = c.account;
-    f.user = c.authorized_user;
+    f.user = nkey_id(c.authorized_user);
     f.cid = c.cid;
   }
 

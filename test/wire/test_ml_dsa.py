@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import subprocess
 import time
 import unittest
@@ -14,6 +15,7 @@ from harness.ml_dsa import SETS, MlDsaKey, id_of, verify
 from harness.nkeys import ACCOUNT, NO_LIMITS, OPERATOR, USER, Key, creds, with_header
 from harness.oidc_provider import provided
 from harness.openssl import ml_dsa_environment
+from harness.status_case import problems
 
 PONG = "PONG\r\n"
 UPDATE, DELETE = "$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.CLAIMS.DELETE"
@@ -293,6 +295,23 @@ class Troupe(MlDsaCase):
             done = run_binary("-t", "-c", server.write("t.conf", config), env={**os.environ, **self.env})
             self.assertEqual(done.returncode, 1)
             self.assertIn(reason, done.stderr.decode())
+
+    def test_logs_and_problems_name_a_key_by_its_id(self):
+        key, stranger = self.user, MlDsaKey(USER)
+        users = [{"nkey": key.public, "permissions": {"publish": {"deny": ["closed"]}}}]
+        config = f"log_format: json\nidentity {{ audit {{ file: audit.log }} }}\nauthorization {{ timeout: 30, users: {json.dumps(users)} }}\n"
+        server = self.node(config)
+        self.admitted(server, key, nkey=key.public).send(pub("closed", "x"))
+        server.wait_log(f"$G/nkey:{key.id}")
+        self.rejected(server, nkey=stranger.public)
+        server.wait_log(f'Nkey \\"{stranger.id}\\"')
+        self.assertEqual(wait_until(lambda: problems(server, "login_failed"), "the problem")[0]["user"], stranger.id)
+        audit = pathlib.Path(server.dir, "audit.log")
+        wait_until(lambda: f'"name":"{key.id}"' in audit.read_text(), "the ID in the audit log")
+        server.reload(config + f"proxies {{ trusted: [{{key: {stranger.public}}}] }}")
+        server.wait_log(f'[\\"{stranger.id}\\"] were added')
+        for one in key, stranger:
+            self.assertNotIn(one.public[:100], server.log() + audit.read_text())
 
     def test_a_forged_token_does_not_become_the_sentinel(self):
         server = self.node(self.trusting((self.a, self.a_jwt)) + f"default_sentinel: {issue(self.a, self.user, 'user', bearer_token=True)}")
