@@ -94,6 +94,8 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
   recovery_ = std::move(*report);
   const bool keeps_extent = options_.extent != extent_rule::none;
   if (keeps_extent) check_extent(extent);
+  if (keeps_extent && index_.messages() == 0 && recovery_.notes.empty())
+    park_extent(*files_->system, options_.directory);
   if (options_.on_lost) std::ranges::for_each(recovery_.lost, options_.on_lost);
   if (options_.kind == medium::disk && (known.visit || options_.mode == open_mode::inspect)) {
     const int64_t since = known.visit ? known.earliest(index_.marks.last_time) : INT64_MAX;

@@ -396,6 +396,8 @@ void stream_writer::add_syncs(write_job& job, open_job& ends) {
 void stream_writer::add_extent(write_job& job) {
   const stream_marks& now = index_.marks;
   if (!options_.keeps_extent || (now.next == extent_.next && now.live == extent_.live)) return;
+  // The extent's block is spare room now, so shrink() has to bring a job that parks it.
+  if (extent_.live < extent_.next && index_.messages() == 0) has_room_ahead_ = true;
   if (std::exchange(is_extent_due_, false) || extent_.next <= active().index.first())
     job.extent_ = extent_ = now;
 }

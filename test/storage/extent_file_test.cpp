@@ -152,6 +152,47 @@ TEST_CASE("extent: an emptied stream keeps it without a block") {
   }
 }
 
+TEST_CASE("extent: a stream that is emptied around a restart frees the block too") {
+  const bool restarts_first = GENERATE(false, true);
+  extent_fixture f;
+  REQUIRE(f.publish(1));
+  if (restarts_first) f.open();
+  f.store->remove_before(stream_seq{2});
+  f.store->record_extent();
+  REQUIRE(f.store->commit_here());
+  if (!restarts_first) f.open();
+  f.store->shrink();
+  REQUIRE(f.store->commit_here());
+  CHECK(f.files.used("s/extent") == 0);
+  CHECK(value(read_extent(f.files, "s")->messages.next) == 2);
+}
+
+TEST_CASE("extent: a power cut while it changes its form raises no alarm") {
+  for (uint64_t stop = 1, is_done = 0; is_done == 0; ++stop) {
+    CAPTURE(stop);
+    extent_fixture f{stop};
+    f.files.stop_after = f.files.calls() + stop;
+    uint64_t confirmed = 0;
+    for (int turn = 0; turn < 3 && f.publish(2); ++turn) {
+      confirmed = f.last();
+      f.store->remove_before(stream_seq{confirmed + 1});
+      f.store->shrink();
+      f.store->record_extent();
+      if (!f.store->commit_here() || !f.add_consumer(std::to_string(turn))) break;
+    }
+    is_done = f.files.calls() <= f.files.stop_after ? 1 : 0;
+    f.files.crash();
+    for (const extent_rule rule : {extent_rule::skip, extent_rule::none, extent_rule::skip}) {
+      f.open(rule);
+      REQUIRE(f.is_sound());
+      REQUIRE(f.last() >= confirmed);
+      REQUIRE(f.publish(1));
+      confirmed = f.last();
+      f.files.crash();
+    }
+  }
+}
+
 TEST_CASE("extent: of several parked ones the oldest counts, and other names do not") {
   extent_fixture f;
   for (const char* name : {"extent-10-10-7-5-90", "extent-9-9-7-5-80", "extent-", "extent-2-2-7-5",
