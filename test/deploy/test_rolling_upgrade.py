@@ -9,15 +9,19 @@ import shutil
 import sys
 import threading
 import unittest
+from unittest import mock
 
-from tools import TREE, Closed, RawClient, ToolCase, go_server, server_binary, wait_until
+from tools import SECONDS, TREE, Closed, RawClient, ToolCase, go_server, server_binary, wait_until
 
 sys.path.insert(0, f"{TREE}/deploy/lib")
 
 from faults.address import Address  # noqa: E402
 from faults.cluster import Cluster  # noqa: E402
+from faults.pages import answer  # noqa: E402
 from faults.spread import spread  # noqa: E402
+from faults.tls import context  # noqa: E402
 from harness import Server, free_port  # noqa: E402
+from harness.tls_case import CA, CLIENT, STRANGER, tls  # noqa: E402
 
 
 class UpgradeCase(ToolCase):
@@ -74,6 +78,34 @@ class OneNode(UpgradeCase):
         done = self.run_tool("rolling-upgrade", failing, code=1)
         self.assertIn("the command restart of a ended with 3:\nno", done.stderr)
         self.assertIn("to go back: ", done.stderr)
+
+
+class ClientCertificate(ToolCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.monitor_port = free_port()
+        self.server = self.enterContext(Server(config=tls("verify: true", "timeout: 10", f'ca_file: "{CA.file}"')
+                                               + f'https: "127.0.0.1:{self.monitor_port}"'))
+        self.files = {"NATS_CA": CA.file, "NATS_CERT": CLIENT.cert, "NATS_KEY": CLIENT.key}
+
+    def upgrade(self, code: int, **changed: str) -> str:
+        nodes = self.write("nodes.toml", f'[node.a]\nurl = "tls://127.0.0.1:{self.server.port}"\nrestart = "touch {self.path("restarted")}"')
+        done = self.run_tool("rolling-upgrade", nodes, code=code, **self.files | changed)
+        self.assertEqual(os.path.exists(self.path("restarted")), code == 0)
+        return done.stdout + done.stderr
+
+    def test_the_upgrade_needs_it_and_sends_it(self) -> None:
+        self.assertIn("requires a client certificate: set NATS_CERT", self.upgrade(2, NATS_CERT=""))
+        self.assertIn("NATS_CERT and NATS_KEY have to name", self.upgrade(2, NATS_KEY=STRANGER.key))
+        self.assertIn("NATS_CA has to name", self.upgrade(2, NATS_CA=self.path("none")))
+        self.assertIn(" 0 lost", self.upgrade(0))
+
+    def test_the_monitor_is_verified_by_the_same_authority(self) -> None:
+        self.addCleanup(context.cache_clear)
+        for authority, status in ((CA.file, 200), ("", 0)):
+            context.cache_clear()
+            with mock.patch.dict(os.environ, self.files, NATS_CA=authority):
+                self.assertEqual(answer(f"https://127.0.0.1:{self.monitor_port}", "varz", SECONDS)[0], status)
 
 
 class StatusPage(http.server.BaseHTTPRequestHandler):

@@ -2,18 +2,18 @@
 
 import os
 import re
-import ssl
 from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote, unquote, urlsplit
 
 from raw_client import RawClient, connect_line
 
+from . import tls
 from .text import Problem, plain
 
 
 class Refused(Exception):
-    """The server answered the login with an error."""
+    """The server does not accept the login."""
 
 
 # Whatever keeps a client from a server: no address, no answer, no NATS, no login.
@@ -61,12 +61,14 @@ def parse(url: str) -> Address:
 
 
 def connect(address: Address, name: str, deadline: float = 2, **options: Any) -> RawClient:
-    """A client that is logged in. Raises one of FAILURES."""
+    """A client that is logged in. Raises one of FAILURES, or a Problem if the TLS files are unusable."""
     client = RawClient(address.port, address.host, deadline)
     try:
         info = client.read_info()
         if address.tls or info.get("tls_required"):
-            client.start_tls(ssl.create_default_context(), address.host)  # SSL_CERT_FILE names another authority
+            if info.get("tls_verify") and not tls.has_certificate():
+                raise Refused("it requires a client certificate: set NATS_CERT and NATS_KEY")
+            client.start_tls(tls.context(), address.host)
         client.send(connect_line(name=name, lang="python3", version="1", protocol=1, headers=True, no_responders=True,
                                  **address.login, **options) + b"PING\r\n")
         while (op := client.read_op()) != b"PONG\r\n":

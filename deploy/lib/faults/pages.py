@@ -7,6 +7,8 @@ import os
 from typing import Any
 from urllib.parse import urlsplit
 
+from . import tls
+
 PAGE_MAX = 64 << 20
 
 
@@ -28,9 +30,10 @@ def answer(monitor: str | None, page: str, deadline: float = 2) -> tuple[int, An
     if not monitor:
         return 0, None
     parts = urlsplit(monitor)
-    kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
+    host = parts.hostname or ""
     try:
-        connection = kind(parts.hostname or "", parts.port, timeout=deadline)
+        connection = (http.client.HTTPSConnection(host, parts.port, timeout=deadline, context=tls.context()) if parts.scheme == "https"
+                      else http.client.HTTPConnection(host, parts.port, timeout=deadline))
         try:
             connection.request("GET", f"{parts.path.rstrip('/')}/{page}", headers=credentials())
             response = connection.getresponse()
