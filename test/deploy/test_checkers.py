@@ -121,11 +121,38 @@ class Quorum(unittest.TestCase):
         self.assertEqual(group.objection("b"), "the meta group needs 2 of its 3 servers and would have 1 (c: down or behind)")
         self.assertEqual([group.objection("c"), group.objection("d"), group.objection("b", at_best=True)], ["", "", ""])
 
+    @staticmethod
+    def page(leader: str, voters: str, learners: str = "") -> dict:
+        """Each letter is another server with a current replica."""
+        replicas = [{"name": name, "current": True, "pending": name in learners} for name in voters + learners]
+        return {"account_details": [{"name": "A", "stream_detail": [{"name": "S", "cluster": {"leader": leader, "replicas": replicas}}]}]}
+
     def test_a_replica_without_a_vote_makes_no_majority(self) -> None:
-        replicas = [{"name": "b", "current": True}, {"name": "c", "current": True, "pending": True}]
-        stream = {"name": "S", "cluster": {"leader": "a", "replicas": replicas}}
-        (group,) = groups_of("a", {"a": {"account_details": [{"name": "A", "stream_detail": [stream]}]}})
-        self.assertEqual(group.objection("a"), "the stream A > S needs 2 of its 3 servers and would have 1 (c: down or behind)")
+        (group,) = groups_of("a", {"a": self.page("a", "b", "c")})
+        self.assertEqual(group.objection("a"), "the stream A > S needs 2 of its 2 servers and would have 1 (c: down or behind)")
+        self.assertEqual([group.objection("c"), group.objection("a", at_best=True)], ["", ""])
+
+    def test_a_learner_does_not_raise_the_majority(self) -> None:
+        (group,) = groups_of("a", {"a": self.page("a", "bc", "d")})
+        self.assertEqual(group.objection("a"), "")
+
+    def test_the_only_voter_waits_for_its_learner(self) -> None:
+        (group,) = groups_of("a", {"a": self.page("a", "", "b")})
+        self.assertIn("would have 0", group.objection("a"))
+        self.assertEqual(group.objection("a", at_best=True), "")
+
+    def test_a_learner_that_leads_has_no_vote(self) -> None:
+        (group,) = groups_of("b", {"a": self.page("a", "bc"), "b": self.page("a", "c", "a")})
+        self.assertIn("needs 2 of its 2 servers and would have 1", group.objection("b"))
+
+    def test_a_former_leader_vouches_for_nobody(self) -> None:
+        (group,) = groups_of("b", {"a": self.page("c", "bcde"), "b": self.page("a", "acde")})
+        self.assertIn("needs 3 of its 5 servers and would have 0", group.objection("b"))
+
+    def test_an_observer_is_not_awaited(self) -> None:
+        meta = {"leader": "a", "cluster_size": 1, "replicas": [{"name": "leaf", "current": True, "pending": True}]}
+        (group,) = groups_of("a", {"a": {"meta_cluster": meta}})
+        self.assertEqual(group.objection("a"), "")
 
 
 class Drawing(unittest.TestCase):

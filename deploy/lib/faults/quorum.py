@@ -16,9 +16,14 @@ ACCOUNTS_MAX = 1_000_000
 @dataclass(frozen=True)
 class Group:
     name: str
-    size: int
+    size: int  # voters only
     members: frozenset[str]
     current: frozenset[str]  # voters only; empty without a leader
+    is_changing: bool  # a replica is joining or leaving, so the final size is unknown
+
+    @property
+    def is_single(self) -> bool:
+        return self.size == 1 and not self.is_changing
 
     @property
     def majority(self) -> int:
@@ -27,7 +32,7 @@ class Group:
     def objection(self, server: str, at_best: bool = False) -> str:
         """Why the server must not stop now; `at_best`: not even if all others were current. A single replica has no quorum to lose."""
         left = self.size - 1 if at_best else len(self.current - {server})
-        if server not in self.members or self.size == 1 or left >= self.majority:
+        if server not in self.members or self.is_single or (at_best and self.is_changing) or left >= self.majority:
             return ""
         missing = "" if at_best else ", ".join(sorted(self.members - self.current - {server}))
         cause = "" if not missing else f" ({missing}: down or behind)" if self.current else " (it has no leader)"
@@ -44,19 +49,30 @@ def _blocks(page: dict[str, Any]) -> Iterator[tuple[str, Any]]:
                 yield f"the consumer {name} > {consumer.get('name')}", consumer.get("cluster")
 
 
+def _non_voters(view: dict[str, Any]) -> set[str]:
+    return {r.get("name") for r in view.get("replicas") or [] if r.get("pending")}
+
+
+def _group(name: str, server: str, own: dict[str, Any], view: dict[str, Any]) -> Group:
+    """`own` is the server's block, and `view` that of the leader which it names."""
+    leader = {own["leader"]} if own.get("leader") else set()
+    names = frozenset({server, *leader, *members(view)})
+    # A learner may lead for a moment. Its own block does not show that it has no vote.
+    non_voters = _non_voters(view) | (_non_voters(own) & leader)
+    current: set[str] = set()
+    if view.get("leader") in leader:  # else it has stepped down, and no longer knows who lags
+        current = leader | {r.get("name") for r in view.get("replicas") or [] if r.get("current") and not r.get("offline")}
+    # Only the meta group states its size. Its non-voters may be observers, which stay for good.
+    stated = view.get("cluster_size")
+    return Group(name, stated or len(names - non_voters), names, frozenset(current - non_voters), bool(non_voters) and not stated)
+
+
 def groups_of(server: str, jsz: dict[str, dict[str, Any]]) -> list[Group]:
     """The groups of a server, from the pages by server name. Only a leader knows who is current; the server's own view stands in
     if the leader's page is missing."""
     views = {name: dict(_blocks(page)) for name, page in jsz.items()}
-    found = []
-    for name, own in views.get(server, {}).items():
-        if own:
-            view = views.get(own.get("leader"), {}).get(name) or own
-            names = frozenset({server, *members(view)})
-            current = [r.get("name") for r in view.get("replicas") or [] if r.get("current") and not r.get("offline") and not r.get("pending")]
-            found.append(Group(name, view.get("cluster_size") or len(names), names,
-                               frozenset([view["leader"], *current] if view.get("leader") else [])))
-    return found
+    return [_group(name, server, own, views.get(own.get("leader"), {}).get(name) or own)
+            for name, own in views.get(server, {}).items() if own]
 
 
 def fetch(jetstreams: dict[str, JetStream], monitors: dict[str, str | None]) -> dict[str, dict[str, Any]]:

@@ -172,7 +172,7 @@ def refuse_certain_downtime(nodes: Upgradable, note: Callable[[str], None]) -> N
     for server, group in groups:
         if objection := group.objection(server, at_best=True):
             raise Problem(plain(f"nothing was changed, because without {server} {objection}. Give it three, or pass --allow-downtime"))
-    if single := [group.name for _, group in groups if group.size == 1 and group.name.startswith("the stream")]:
+    if single := [group.name for _, group in groups if group.is_single and group.name.startswith("the stream")]:
         note(plain(f"{count(len(single), 'stream')} with one replica will be away during a restart, or lost if in memory, such as {single[0]}"))
 
 
