@@ -8,11 +8,11 @@ namespace {
 /// The first whose words stand in the failure.
 constexpr std::pair<std::string_view, std::string_view> advices[] = {
     {"no status from its responder", "make the responder reachable, or name it in ocsp { urls }"},
-    {"missing OCSP Staple", "this server staples, so the other one needs ocsp { mode: always }"},
     {"bad status for OCSP Staple", "give the other server a new certificate"},
     {"peer not current", "correct the clocks, or raise ocsp.allowed_clockskew"},
     {"failed to get issuer", "ca_file has to name the authority of the other server's certificate"},
-    {"bad certificate status response", "the other server needs a good OCSP staple from this one"},
+    {"bad certificate status response",
+     "the other server has no good OCSP status of this one: its log names the remedy"},
     {"remote error: tls: unknown certificate authority",
      "the ca_file of the other server does not name the authority of this server's certificate"},
     {"signed by unknown authority",

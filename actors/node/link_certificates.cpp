@@ -14,7 +14,7 @@ result<void> add_link_certificates(node_policy& policy, const std::stop_token& n
                         tls_context_ptr& into) -> result<void> {
     if (!block) return {};
     auto context = make_tls_context(*block, tls_purpose::servers, policy.peers,
-                                    make_staple_check(kind, options.ocsp, node_stops));
+                                    make_staple_check(kind, *block, options.ocsp, node_stops));
     if (!context) return context.error();
     into = std::move(*context);
     return {};

@@ -1,5 +1,8 @@
 #include "actors/ocsp/link_staples.hpp"
 
+#include <openssl/err.h>
+#include <openssl/x509.h>
+
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -12,6 +15,7 @@
 #include "actors/ocsp/answer_cache.hpp"
 #include "actors/ocsp/peer_core.hpp"
 #include "actors/ocsp/responder_request.hpp"
+#include "actors/reactor/tls_files.hpp"
 #include "actors/reactor/tls_session.hpp"
 
 namespace troupe {
@@ -20,18 +24,43 @@ namespace {
 /// Above the default timeout of a handshake: a late response serves the peer's next attempt.
 constexpr std::chrono::seconds link_responder_timeout{5};
 
+bool has_signed_link_certificate(X509* issuer, X509* cert) {
+  // Errors left in OpenSSL's queue would fail the handshake.
+  ERR_set_mark();
+  const bool has_signed =
+      X509_NAME_cmp(X509_get_subject_name(issuer), X509_get_issuer_name(cert)) == 0
+      && X509_verify(cert, X509_get0_pubkey(issuer)) == 1;
+  ERR_pop_to_mark();
+  return has_signed;
+}
+
+/// `make_tls_context` reports the files that do not load.
+std::vector<x509_ptr> own_link_certificates(const config::tls_options& own) {
+  std::vector<x509_ptr> all;
+  for (const config::cert_pair& files : own.certs) {
+    auto chain = load_certificate_chain(files.cert_file, files.key_file);
+    if (!chain) continue;
+    for (x509_ptr& one : chain->certs)
+      all.push_back(std::move(one));
+  }
+  return all;
+}
+
 class link_staples {
 public:
-  link_staples(const std::string& kind, config::ocsp_options options, std::stop_token stop)
-      : peer_(kind + " peer"), options_(std::move(options)), stop_(std::move(stop)) {}
+  link_staples(const std::string& kind, const config::tls_options& own,
+               config::ocsp_options options, std::stop_token stop)
+      : peer_(kind + " peer"), own_(own_link_certificates(own)), options_(std::move(options)),
+        stop_(std::move(stop)) {}
 
-  result<void> check(const peer_staple& shown) {
+  result<void> check(peer_staple shown) {
+    if (shown.issuer == nullptr) {
+      if (has_signed_link_certificate(shown.cert, shown.cert)) return {};
+      shown.issuer = own_issuer_of(shown.cert);
+    }
     if (shown.issuer == nullptr)
       return refuse(shown, "failed to get issuer certificate for " + peer_);
-    if (shown.der.empty())
-      return shown.has_dialed || !must_staple(shown.cert)
-                 ? check_at_responder(shown)
-                 : refuse(shown, peer_ + " missing OCSP Staple");
+    if (shown.der.empty()) return check_at_responder(shown);
     const auto answer = read_ocsp_answer(shown.der, shown.cert, shown.issuer, now());
     if (!answer)
       return refuse(shown,
@@ -47,6 +76,26 @@ private:
 
   static result<void> refuse(const peer_staple& shown, const std::string& why) {
     return error{errc::unauthorized, why + " (" + describe_certificate(shown.cert) + ")"};
+  }
+
+  /// If `ca_file` lists the peers themselves, stapling needs the authority in `cert_file`.
+  X509* own_issuer_of(X509* cert) const {
+    for (const x509_ptr& one : own_)
+      if (has_signed_link_certificate(one.get(), cert)) return one.get();
+    return nullptr;
+  }
+
+  /// The configured responders may not know the authority of another cluster.
+  std::vector<std::string> responders_for(const peer_staple& shown) const {
+    std::vector<std::string> urls = options_.urls;
+    const auto add_from = [&](X509* cert) {
+      for (std::string& url : ocsp_responders(cert))
+        if (std::ranges::count(urls, url) == 0) urls.push_back(std::move(url));
+    };
+    add_from(shown.cert);
+    for (const x509_ptr& one : own_)
+      if (has_signed_link_certificate(shown.issuer, one.get())) add_from(one.get());
+    return urls;
   }
 
   staple_ruling ruling(const ocsp_answer& answer) const {
@@ -82,12 +131,8 @@ private:
     if (!shown.may_wait) return error{errc::unavailable, "this step of the handshake cannot wait"};
     const auto question = ocsp_question(shown.cert, shown.issuer);
     if (!question) return question.error();
-    // The configured responders may not know the authority of another cluster.
-    std::vector<std::string> urls = options_.urls;
-    for (std::string& url : ocsp_responders(shown.cert))
-      if (std::ranges::count(urls, url) == 0) urls.push_back(std::move(url));
     std::string why = "the certificate names none";
-    for (const std::string& url : urls) {
+    for (const std::string& url : responders_for(shown)) {
       const auto der = ask_ocsp_responder(url, *question, link_responder_timeout, stop_);
       auto answer = der ? read_ocsp_answer(*der, shown.cert, shown.issuer, now())
                         : result<ocsp_answer>(der.error());
@@ -96,11 +141,15 @@ private:
       why = redacted_url(url) + ": " + text.substr(0, text.find('\n'));
     }
     // The handshake may have timed out, and then nothing else tells the cause.
-    log::warn("No OCSP status for {} {}: {}", peer_, describe_certificate(shown.cert), why);
+    log::warn("No OCSP status for {} {}: {}. It is refused until a responder is reachable: name "
+              "one in ocsp {{ urls }}, or {} on that server",
+              peer_, describe_certificate(shown.cert), why,
+              shown.has_dialed ? "run this release with stapling" : "enable stapling");
     return error{errc::unavailable, why};
   }
 
   const std::string peer_;
+  const std::vector<x509_ptr> own_; // with their chains
   const config::ocsp_options options_;
   const std::stop_token stop_;
   std::mutex mutex_; // of the cache
@@ -109,9 +158,9 @@ private:
 
 } // namespace
 
-staple_check make_staple_check(const std::string& kind, const config::ocsp_options& options,
-                               const std::stop_token& stop) {
-  const auto staples = std::make_shared<link_staples>(kind, options, stop);
+staple_check make_staple_check(const std::string& kind, const config::tls_options& own,
+                               const config::ocsp_options& options, const std::stop_token& stop) {
+  const auto staples = std::make_shared<link_staples>(kind, own, options, stop);
   return [staples](const peer_staple& shown) { return staples->check(shown); };
 }
 

@@ -1,9 +1,9 @@
 // Checks the OCSP staple of the peer of a route or a gateway.
 //
-// A dialed peer with a must-staple certificate must send one. A dialing peer cannot always
-// (reactor/staple_exchange.hpp), and in 0.1.0 not all servers had to staple. About such peers
-// the responder is asked. A good response stands in for the staple while it is current, or until a
-// reload makes a new check. No peer passes without a good status.
+// A dialing peer cannot always send one (reactor/staple_exchange.hpp), and 0.1.0 links servers that
+// staple with servers that do not. So a responder is asked about a peer without a staple. A good
+// response stands in for the staple while it is current, or until a reload makes a new check.
+// Only a trusted self-signed certificate passes without a good status: no authority can revoke it.
 #pragma once
 
 #include <stop_token>
@@ -15,7 +15,7 @@
 namespace troupe {
 
 /// `kind` is "Router" or "Gateway", as in nats-server's errors. `stop` ends requests to responders.
-staple_check make_staple_check(const std::string& kind, const config::ocsp_options& options,
-                               const std::stop_token& stop);
+staple_check make_staple_check(const std::string& kind, const config::tls_options& own,
+                               const config::ocsp_options& options, const std::stop_token& stop);
 
 } // namespace troupe

@@ -63,13 +63,24 @@ int read_staple_extension(SSL* ssl, unsigned, unsigned, const unsigned char* in,
   return 1;
 }
 
+/// If the peer's own certificate is the trust anchor, the rest of the chain is only the peer's
+/// word, and must not vouch for a staple.
+void drop_untrusted_issuers(X509_STORE_CTX* store) {
+  if (X509_STORE_CTX_get_num_untrusted(store) != 0) return;
+  STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(store);
+  while (sk_X509_num(chain) > 1)
+    X509_free(sk_X509_pop(chain));
+}
+
 /// In TLS 1.2 a server's staple follows its certificate, so only a dialer's is checked here.
 int verify_chain_and_staple(X509_STORE_CTX* store, void*) {
   if (X509_verify_cert(store) != 1) return 0;
   const auto* ssl = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   staple_exchange* const state = staple_exchange_of(ssl);
-  if (state == nullptr || SSL_is_server(ssl) != 1) return 1;
+  if (state == nullptr) return 1;
+  drop_untrusted_issuers(store);
+  if (SSL_is_server(ssl) != 1) return 1;
   if (passes_staple_check(*state, X509_STORE_CTX_get0_chain(store), state->received, true))
     return 1;
   X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);

@@ -18,6 +18,10 @@ class Staples(LinkStapleCase):
         west = self.member("west", gateway=self.tls(), binary=NEW)
         self.joined(west, self.member("east", [west], gateway=self.tls(must_staple=False), binary=OLD))
 
+    def test_must_staple_with_stapling_off(self) -> None:
+        seed = self.node(cluster=self.tls(), more="ocsp: false", binary=OLD)
+        self.joined(seed, self.node([seed], cluster=self.tls(), binary=NEW))
+
     def test_gateways(self) -> None:
         west = self.member("west", gateway=self.tls(), binary=NEW)
         self.joined(west, self.member("east", [west], gateway=self.tls(), binary=OLD))

@@ -6,13 +6,19 @@ import ssl
 import unittest
 
 from harness import Server
-from harness.certificates import Certificate, client_context
+from harness.certificates import Authority, Certificate, client_context
 from harness.cluster_case import cluster_url
-from harness.ocsp import REVOKED, UNKNOWN
+from harness.ocsp import REVOKED, UNKNOWN, Responder, serial_of
 from harness.peer import recent_go_server
 from harness.staple_case import CA, LinkStapleCase
 
 REVOKED_ROUTE = "bad status for OCSP Staple from Router peer: revoked"
+
+
+def trusting(own: Certificate, *files: str) -> str:
+    bundle = pathlib.Path(own.cert + ".trusted")
+    bundle.write_text("".join(pathlib.Path(one).read_text() for one in files))
+    return f'tls {{ ca_file: "{bundle}", timeout: 20, {own.config} }}'
 
 
 class Staples(LinkStapleCase):
@@ -37,16 +43,21 @@ class Staples(LinkStapleCase):
         west.wait_inbound(east=1)
         east.wait_outbound("west")
 
-    def test_a_dialed_peer_must_staple_unless_nothing_is_verified(self) -> None:
-        plain = self.node(cluster=self.tls(), more="ocsp: false")
-        self.node([plain], cluster=self.tls()).wait_log("Router peer missing OCSP Staple (CN=peer")
-        self.joined(plain, self.node([plain], cluster=self.tls(more="insecure: true")))
+    def test_the_responder_decides_about_a_dialed_peer_without_a_staple(self) -> None:
+        for must_staple in (False, True):
+            good = self.node(cluster=self.tls(must_staple=must_staple), more="ocsp: false")
+            self.joined(good, self.node([good], cluster=self.tls()))
+            revoked = self.node(cluster=self.tls(REVOKED, must_staple=must_staple), more="ocsp: false")
+            self.node([revoked], cluster=self.tls()).wait_log(REVOKED_ROUTE)
 
-    def test_the_responder_decides_about_a_dialed_peer_without_must_staple(self) -> None:
-        good = self.node(cluster=self.tls(must_staple=False))
-        self.joined(good, self.node([good], cluster=self.tls()))
-        revoked = self.node(cluster=self.tls(REVOKED, must_staple=False))
-        self.node([revoked], cluster=self.tls()).wait_log(REVOKED_ROUTE)
+    def test_insecure_skips_the_check_of_a_dialed_peer(self) -> None:
+        revoked = self.node(cluster=self.tls(REVOKED), more="ocsp: false")
+        self.joined(revoked, self.node([revoked], cluster=self.tls(more="insecure: true")))
+
+    def test_ca_file_lists_the_peers_themselves(self) -> None:
+        first, second = self.certificate(), self.certificate()
+        one = self.node(cluster=trusting(first.behind(CA), second.cert))
+        self.joined(one, self.node([one], cluster=trusting(second.behind(CA), first.cert)))
 
     def test_a_server_without_a_staple_checks_none(self) -> None:
         plain = self.node(cluster=self.tls(), more="ocsp: false")
@@ -94,11 +105,28 @@ class DialersWithoutStaple(LinkStapleCase):
         self.assertEqual([self.admits(server, one) for one in (good, self.certificate())], [True, False])
         server.wait_log("make the responder reachable")
 
+    def test_the_own_responder_answers_for_the_same_authority(self) -> None:
+        server, good, revoked = self.node(cluster=self.tls()), CA.issue("good"), CA.issue("revoked")
+        self.responder.status[serial_of(revoked)] = REVOKED
+        self.assertEqual([self.admits(server, one) for one in (good, revoked)], [True, False])
+
+    def test_certificates_that_ca_file_lists(self) -> None:
+        other, alone = Authority("Other"), Authority("Self-signed")
+        good, revoked, foreign = self.certificate(), self.certificate(REVOKED), other.issue("foreign")
+        server = self.node(cluster=trusting(self.certificate().behind(CA), good.cert, revoked.cert, foreign.cert, alone.file))
+        peers = (good, Certificate(alone.file, alone.key), revoked, foreign.behind(other))
+        self.assertEqual([self.admits(server, one) for one in peers], [True, True, False, False])
+        server.wait_log(REVOKED_ROUTE)
+        server.wait_log("ca_file has to name the authority")
+
     def test_a_reload_names_the_responder(self) -> None:
-        server, bare = self.node(cluster=self.tls()), CA.issue("bare")
+        other = Authority("Other")
+        responder = Responder(other)
+        self.addCleanup(responder.close)
+        server, bare = self.node(cluster=trusting(self.certificate(), CA.file, other.file)), other.issue("bare")
         self.assertFalse(self.admits(server, bare))
-        server.wait_log("the certificate names none")
-        server.reload(pathlib.Path(server.dir, "server.conf").read_text() + f'ocsp {{ url: "{self.responder.url}" }}')
+        server.wait_log("the certificate names none. It is refused until a responder is reachable: name one in ocsp { urls }")
+        server.reload(pathlib.Path(server.dir, "server.conf").read_text() + f'ocsp {{ urls: ["{self.responder.url}", "{responder.url}"] }}')
         self.assertTrue(self.admits(server, bare))
 
     def test_nats_server_dials(self) -> None:
