@@ -13,9 +13,20 @@ constexpr std::chrono::seconds leaf_join_grace{8};
 constexpr std::size_t most_leaf_jetstreams = 64;
 constexpr std::size_t longest_leaf_server_name = 256;
 
+/// A hub cannot tell whether a leaf node stays apart on purpose, so only the leaf node reports.
+/// Over a link that can extend, `founding_core` decides, and reports a `will_extend` that fails.
+bool misses_extension(const leaf_jetstreams::local_view& here) {
+  if (here.options.js.extension == config::extension_wish::no_extend
+      || here.census.uplink != uplink_state::none)
+    return false;
+  const std::string system = config::system_account_of(here.options);
+  return std::ranges::any_of(here.options.leafnodes.remotes, [&](const auto& one) {
+    return !one.disabled && one.account == system;
+  });
+}
+
 bool is_behind_leaf_connection(const remote_word& word, const leaf_jetstreams::local_view& here) {
   const config::server_options& options = here.options;
-  if (options.leafnodes.port == 0 && options.leafnodes.remotes.empty()) return false;
   if (!word.cluster.empty() && word.cluster == here.cluster) return false;
   // Most servers of another cluster have no gateway connection to this very one.
   if (here.census.gateways.contains(word.cluster)) return false;
@@ -33,7 +44,8 @@ bool leaf_jetstreams::heard(const remote_word& word, const local_view& here,
   // A leaf node with a domain of its own is a separate JetStream by design.
   const bool is_in_domain =
       word.jetstream && here.options.jetstream && word.domain == here.options.js.domain;
-  if (!is_in_domain || here.sender_is_member || !is_behind_leaf_connection(word, here)) {
+  if (!is_in_domain || here.sender_is_member || !misses_extension(here)
+      || !is_behind_leaf_connection(word, here)) {
     servers_.erase(name);
     return false;
   }

@@ -96,10 +96,10 @@ void peer_watch::note_second_jetstream(const remote_word& word) {
   const std::lock_guard lock(behind_leafs_mutex_);
   if (!behind_leafs_.heard(word, here, now) || now < warn_again_) return;
   warn_again_ = now + 1min;
-  log::error("JetStream is enabled both here and on server {}, which has neither a route nor a "
-             "gateway to this one. Streams are NOT replicated. Give each side of a leaf "
-             "connection a jetstream {{ domain }} of its own",
-             go_quote(word.server_name));
+  log::warn("JetStream is enabled both here and on server {}, behind a leaf connection. Streams "
+            "are NOT replicated between them. If that is intended, give this server its own "
+            "jetstream {{ domain }}, or set `extension_hint: no_extend`",
+            go_quote(word.server_name));
 }
 
 void peer_watch::on_end(const routing::internal_message& m) {

@@ -171,6 +171,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A connected nats-server has a JetStream of its own"
           runbook_url: docs/troubleshooting.md#foreign_jetstream
+      - alert: TroupeHubNotExtended
+        expr: troupe_problems{kind="hub_not_extended"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: This leaf node has its hub's JetStream domain and does not extend the hub"
+          runbook_url: docs/troubleshooting.md#hub_not_extended
       - alert: TroupeClockSkew
         expr: troupe_problems{kind="clock_skew"} > 0
         for: 1m

@@ -36,7 +36,7 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"second_jetstream", "critical", "",
      "Give each server a `server_name`, a system account, the same JetStream domain and the same "
      "release of Troupe. Or back up the streams of all servers but one, and remove `jetstream` or "
-     "`-js` there. Across a leaf connection, give each side its own domain instead."},
+     "`-js` there."},
     {"cluster_conflict", "critical", "",
      "They never merge. Remove the routes between them, or back up the streams of one, start its "
      "servers with empty stores, and restore."},
@@ -69,6 +69,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "After `troupe migrate`, stop nats-server. Otherwise connect each client to the side that has "
      "its streams, and let no two streams share a "
      "subject. To end this, move the streams and switch JetStream off on one side."},
+    {"hub_not_extended", "warning", "",
+     "To keep the two apart, give this server its own JetStream domain, or set `extension_hint: "
+     "no_extend`. To join the hub, see docs/guides/regions.md."},
     {"clock_skew", "warning", "",
      "Synchronize the clocks of all servers, for example by NTP, and start those that are down."},
     {"jetstream_peer_down", "warning", "",

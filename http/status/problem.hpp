@@ -36,6 +36,7 @@ enum class problem_kind : uint8_t {
   connection_limit,
   reload_failed,
   foreign_jetstream,
+  hub_not_extended,
   clock_skew,
   jetstream_peer_down,
   read_failed,

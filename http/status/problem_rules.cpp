@@ -333,9 +333,9 @@ private:
     // A server that lags behind its meta group may not know all members.
     if (all.is_clustered() && !all.meta->counts_as_current) return;
     for (const std::string& name : node_.second_jetstreams)
-      add(kind::second_jetstream, "JetStream also runs on " + go_quote(name),
+      add(kind::hub_not_extended, "JetStream also runs on " + go_quote(name),
           "streams are not replicated: that server is behind a leaf connection, has the same "
-          "domain, and keeps streams of its own. Give each side a jetstream { domain } of its own")
+          "domain, and keeps streams of its own")
           .link = name;
   }
 

@@ -7,18 +7,18 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct listening_hub {
-  listening_hub() {
+struct refused_leaf {
+  refused_leaf() {
     options.jetstream = word.jetstream = true;
-    options.server_name = "hub0";
+    options.server_name = "edge0";
     options.cluster.port = 6222;
-    options.leafnodes.port = 7422;
+    options.leafnodes.remotes.emplace_back().account = config::system_account_of(options);
     word.server_id = "E";
-    word.server_name = "edge0";
-    word.cluster = "edge";
+    word.server_name = "hub0";
+    word.cluster = "hub";
   }
   bool hears(std::chrono::seconds now) {
-    return found.heard(word, {options, census, "hub", is_member}, now);
+    return found.heard(word, {options, census, "edge", is_member}, now);
   }
 
   config::server_options options;
@@ -31,32 +31,36 @@ struct listening_hub {
 } // namespace
 
 TEST_CASE("leaf jetstreams: a leaf node gets time to join", "[system]") {
-  listening_hub f;
+  refused_leaf f;
   CHECK_FALSE(f.hears(10s));
   CHECK_FALSE(f.hears(17s));
   CHECK(f.found.names().empty());
   CHECK(f.hears(18s));
-  CHECK(f.found.names() == std::vector<std::string>{"edge0"});
+  CHECK(f.found.names() == std::vector<std::string>{"hub0"});
   f.found.forget("E");
   CHECK(f.found.names().empty());
 }
 
 TEST_CASE("leaf jetstreams: members, other domains and linked clusters do not count", "[system]") {
-  listening_hub f;
+  refused_leaf f;
   f.hears(0s);
   REQUIRE(f.hears(10s));
   SECTION("a member") { f.is_member = true; }
-  SECTION("another domain") { f.word.domain = "edge"; }
+  SECTION("apart on purpose") { f.options.js.extension = config::extension_wish::no_extend; }
+  SECTION("this server is the hub") { f.options.leafnodes.remotes.clear(); }
+  SECTION("a remote in another account") { f.options.leafnodes.remotes[0].account = "A"; }
+  SECTION("the link can extend") { f.census.uplink = uplink_state::shared; }
+  SECTION("another domain") { f.word.domain = "hub"; }
   SECTION("no JetStream there") { f.word.jetstream = false; }
-  SECTION("the own cluster") { f.word.cluster = "hub"; }
-  SECTION("a discovered gateway") { f.census.gateways.insert("edge"); }
-  SECTION("a configured gateway") { f.options.gateway.gateways.emplace_back().name = "edge"; }
+  SECTION("the own cluster") { f.word.cluster = "edge"; }
+  SECTION("a discovered gateway") { f.census.gateways.insert("hub"); }
+  SECTION("a configured gateway") { f.options.gateway.gateways.emplace_back().name = "hub"; }
   CHECK_FALSE(f.hears(20s));
   CHECK(f.found.names().empty());
 }
 
 TEST_CASE("leaf jetstreams: a lone server reports at once, and a bounded number", "[system]") {
-  listening_hub f;
+  refused_leaf f;
   f.options.cluster.port = 0;
   for (int i = 0; i < 100; ++i) {
     f.word.server_name = std::to_string(i);

@@ -155,11 +155,7 @@ class Extension(Moves):
         edge[0].server.wait_log("this side has a JetStream of its own")
         self.make(hub[0], "S", num_replicas=2)
         self.assertEqual([self.at(side[0]).store("s.a") for side in (hub, edge)], [1, 1])
-        wait_until(lambda: all(node.problems().count("second_jetstream") >= 2 for node in hub + edge), "the reports", 2 * PATIENCE)
-        for side, others in ((hub, edge), (edge, hub)):
-            for node in side:
-                self.assertCountEqual([(one["kind"], one.get("link")) for one in node.server.json("/statusz")["problems"]],
-                                      [("second_jetstream", other.name) for other in others])
+        self.assertEqual([node.problems() for node in hub + edge], [[]] * 4)
         self.assertTrue(self.at(edge[0]).api("STREAM.DELETE.S")["success"])
         for node in edge:
             node.stop()

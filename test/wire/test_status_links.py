@@ -89,13 +89,10 @@ class SecondJetStream(StatusCase):
         config = f'server_name: edge\n{system}leafnodes {{ remotes: [{remote(hub, "account: SYS", login="s:p")}] }}\n'
         edge = Server(config=config + self.jetstream(), monitor=True)
         self.addCleanup(edge.kill)
-        for server, other in ((hub, "edge"), (edge, "hub")):
-            found = self.problem(server, "second_jetstream")
-            self.assertEqual(found["link"], other)
-            self.assertIn("behind a leaf connection", found["reason"])
-        edge.kill()
-        self.start(config=config + self.jetstream("edge"))
-        wait_until(lambda: problems(hub, "second_jetstream", "resolved"), "the end of the problem")
+        found = self.problem(edge, "hub_not_extended")
+        self.assertEqual((found["severity"], found["link"]), ("warning", "hub"))
+        self.assertIn("extension_hint: no_extend", found["advice"])
+        self.assertEqual(problems(hub, "hub_not_extended") + problems(hub, "second_jetstream") + problems(edge, "second_jetstream"), [])
 
     def test_of_a_leaf_node_is_none(self) -> None:
         system = "accounts { SYS { users: [{user: s, password: p}] } }\nsystem_account: SYS\n"
