@@ -26,7 +26,7 @@ check_start() {
   expect "^$pid$" cat /run/troupe/troupe.pid
   expect "^Uid:\s+$(id -u troupe)\s" cat "/proc/$pid/status"
   expect '^Seccomp:\s+2' cat "/proc/$pid/status"
-  expect "^Max open files +$(property LimitNOFILE) " cat "/proc/$pid/limits"
+  expect '^Max open files +800000 ' cat "/proc/$pid/limits"
 }
 
 check_reload() {
@@ -121,10 +121,11 @@ check_stop() {
   systemctl kill -s TERM troupe
   eventually prints '^dead$' property SubState
   expect '^success$' property Result
+  expect '^1$' property ExecMainCode # it exited: systemd also counts a death by TERM as success
 }
 
 check_other_store_folder() {
-  cp -a /var/lib/troupe /srv/streams
+  mv /var/lib/troupe /srv/streams
   sed -i 's|"/var/lib/troupe"|"/srv/streams"|' $config
   mkdir /etc/systemd/system/troupe.service.d
   printf '[Service]\nReadWritePaths=/srv/streams\n' >/etc/systemd/system/troupe.service.d/store.conf
