@@ -11,7 +11,8 @@ bool has_ml_dsa_logins(const server_options& options) {
   const auto is_long = [](const std::string& key) { return is_ml_dsa(algorithm_of_key(key)); };
   return std::ranges::any_of(options.allowed_algorithms, names_ml_dsa)
          || std::ranges::any_of(options.authorization.users, is_long, &user_options::nkey)
-         || std::ranges::any_of(options.trusted_proxies, is_long) || is_long(options.leafnodes.nkey);
+         || std::ranges::any_of(options.trusted_proxies, is_long)
+         || is_long(options.leafnodes.nkey);
 }
 
 } // namespace

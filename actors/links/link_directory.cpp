@@ -179,8 +179,7 @@ link_shard* link_directory::find_shard(std::string_view name, bool may_announce_
   // In operator mode the account's claims come with its first user here, who then reaches
   // subscribers at other servers at once.
   if (!account && may_announce_it && context_.accounts_come_later
-      && is_nkey_id(name, nkey_role::account)
-      && announced_accounts_ < most_announced_accounts) {
+      && is_nkey_id(name, nkey_role::account) && announced_accounts_ < most_announced_accounts) {
     ++announced_accounts_;
     account = context_.accounts->get(std::string(name));
   }

@@ -20,7 +20,7 @@ inline constexpr std::string_view proxy_nonce_context = "NATS proxy auth nonce v
 
 class key_signer {
 public:
-  key_signer(const nkey_pair& pair);
+  key_signer(const nkey_pair& pair); // NOLINT(google-explicit-constructor): a pair is a signer
   /// Errors of both: `post_quantum_refusal`; `malformed` for a text that is no seed of a signer.
   static result<key_signer> generate(nkey_role role, signature_algorithm algorithm);
   static result<key_signer> from_seed(std::string_view seed_text);

@@ -34,7 +34,8 @@ std::optional<post_quantum_key> read_post_quantum_key(std::string_view text,
 std::string encode_post_quantum_key(std::string_view algorithm, nkey_role role,
                                     std::string_view raw);
 
-/// The role of an ML-DSA text of that form. Nothing for other texts, and where OpenSSL lacks ML-DSA.
+/// The role of an ML-DSA text of that form. Nothing for other texts, and where OpenSSL lacks
+/// ML-DSA.
 std::optional<nkey_role> ml_dsa_role(std::string_view text, post_quantum_form form);
 
 /// The ID of a post-quantum public key. Any other text, such as an Ed25519 key, is its own ID.

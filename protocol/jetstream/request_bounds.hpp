@@ -1,6 +1,6 @@
-// The bounds that keep one call of the API short; docs/reference/jetstream-accounts.md states them. They hold
-// for requests: a stored stream or consumer beyond them opens. A `size_factor` is the option
-// `request_size_factor`, which multiplies them.
+// The bounds that keep one call of the API short; docs/reference/jetstream-accounts.md states them.
+// They hold for requests: a stored stream or consumer beyond them opens. A `size_factor` is the
+// option `request_size_factor`, which multiplies them.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,5 @@
-// How consumers.log is written: a header, then records of changes. docs/internals/storage-format.md has the
-// bytes.
+// How consumers.log is written: a header, then records of changes. docs/internals/storage-format.md
+// has the bytes.
 //
 // Every release reads what earlier ones have written, so fields are only ever added: in reserved
 // bytes, as kinds of records, or behind a higher `lowest_reader`.

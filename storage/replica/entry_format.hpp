@@ -1,5 +1,6 @@
 // The effects that entries, slices and snapshots of a replicated stream consist of.
-// docs/internals/storage-format.md has the bytes. They have no sums: the log and the link have those.
+// docs/internals/storage-format.md has the bytes. They have no sums: the log and the link have
+// those.
 //
 // Pure. The decoder is safe on any bytes; its views point into the input.
 #pragma once

@@ -1,5 +1,6 @@
 // A full segment in compressed chunks, so that reading one message expands one chunk. Offsets in
-// the rest of the store are those of the expanded segment. docs/internals/storage-format.md has the bytes.
+// the rest of the store are those of the expanded segment. docs/internals/storage-format.md has the
+// bytes.
 //
 // With a key the chunks are encrypted, and the records in them are not. Safe on any bytes.
 #pragma once

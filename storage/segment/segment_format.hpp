@@ -1,5 +1,5 @@
-// How a segment file is written: a header, then frames of records. docs/internals/storage-format.md has the
-// bytes.
+// How a segment file is written: a header, then frames of records. docs/internals/storage-format.md
+// has the bytes.
 //
 // Every release reads what earlier ones have written, so fields are only ever added: in reserved
 // bytes, as record kinds, or behind a higher `lowest_reader`.

@@ -1,5 +1,5 @@
-// The records of `$MQTT_store`. docs/internals/storage-format.md has the bytes; a change needs a new version.
-// Pure.
+// The records of `$MQTT_store`. docs/internals/storage-format.md has the bytes; a change needs a
+// new version. Pure.
 #pragma once
 
 #include <cstdint>
