@@ -13,12 +13,9 @@ constexpr std::chrono::seconds leaf_join_grace{8};
 constexpr std::size_t most_leaf_jetstreams = 64;
 constexpr std::size_t longest_leaf_server_name = 256;
 
-/// A hub cannot tell whether a leaf node stays apart on purpose, so only the leaf node reports.
 /// Over a link that can extend, `founding_core` decides, and reports a `will_extend` that fails.
 bool misses_extension(const leaf_jetstreams::local_view& here) {
-  if (here.options.js.extension == config::extension_wish::no_extend
-      || here.census.uplink != uplink_state::none)
-    return false;
+  if (here.census.uplink != uplink_state::none) return false;
   const std::string system = config::system_account_of(here.options);
   return std::ranges::any_of(here.options.leafnodes.remotes, [&](const auto& one) {
     return !one.disabled && one.account == system;
@@ -44,7 +41,9 @@ bool leaf_jetstreams::heard(const remote_word& word, const local_view& here,
   // A leaf node with a domain of its own is a separate JetStream by design.
   const bool is_in_domain =
       word.jetstream && here.options.jetstream && word.domain == here.options.js.domain;
-  if (!is_in_domain || here.sender_is_member || !misses_extension(here)
+  const bool is_expected = here.options.js.extension == config::extension_wish::no_extend;
+  const bool is_concerned = here.options.leafnodes.port != 0 || misses_extension(here);
+  if (!is_in_domain || here.sender_is_member || is_expected || !is_concerned
       || !is_behind_leaf_connection(word, here)) {
     servers_.erase(name);
     return false;
@@ -52,8 +51,11 @@ bool leaf_jetstreams::heard(const remote_word& word, const local_view& here,
   if (servers_.size() >= most_leaf_jetstreams && !servers_.contains(name)) return false;
   server& known = servers_[name];
   if (known.id != word.server_id) known = server{word.server_id, now, false};
-  known.is_confirmed = !can_replicate(here.options) || now - known.since >= leaf_join_grace;
-  return known.is_confirmed;
+  const bool is_alone = !can_replicate(here.options);
+  const bool is_confirmed = is_alone || now - known.since >= leaf_join_grace;
+  // A hub that can be extended leaves the choice, and so the problem, to the leaf node.
+  known.is_problem = is_confirmed && (is_alone || misses_extension(here));
+  return is_confirmed;
 }
 
 void leaf_jetstreams::forget(std::string_view server_id) {
@@ -63,7 +65,7 @@ void leaf_jetstreams::forget(std::string_view server_id) {
 std::vector<std::string> leaf_jetstreams::names() const {
   std::vector<std::string> out;
   for (const auto& [name, known] : servers_)
-    if (known.is_confirmed) out.push_back(name);
+    if (known.is_problem) out.push_back(name);
   return out;
 }
 

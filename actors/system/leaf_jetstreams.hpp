@@ -28,13 +28,14 @@ public:
   /// Returns whether the sender counts as a second JetStream.
   bool heard(const remote_word& word, const local_view& here, std::chrono::nanoseconds now);
   void forget(std::string_view server_id);
+  /// Those that this server shows as a problem.
   std::vector<std::string> names() const;
 
 private:
   struct server {
     std::string id;
     std::chrono::nanoseconds since{};
-    bool is_confirmed = false;
+    bool is_problem = false;
   };
 
   std::map<std::string, server> servers_; // by name, because a restart changes the id

@@ -97,8 +97,8 @@ void peer_watch::note_second_jetstream(const remote_word& word) {
   if (!behind_leafs_.heard(word, here, now) || now < warn_again_) return;
   warn_again_ = now + 1min;
   log::warn("JetStream is enabled both here and on server {}, behind a leaf connection. Streams "
-            "are NOT replicated between them. If that is intended, give this server its own "
-            "jetstream {{ domain }}, or set `extension_hint: no_extend`",
+            "are NOT replicated between them. Give each side of a leaf connection a jetstream "
+            "{{ domain }} of its own, or set `extension_hint: no_extend` if this is intended",
             go_quote(word.server_name));
 }
 

@@ -176,7 +176,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: This leaf node has its hub's JetStream domain and does not extend the hub"
+          summary: "{{ $labels.instance }}: A leaf node has its hub's JetStream domain and does not extend the hub"
           runbook_url: docs/troubleshooting.md#hub_not_extended
       - alert: TroupeClockSkew
         expr: troupe_problems{kind="clock_skew"} > 0

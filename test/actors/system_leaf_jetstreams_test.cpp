@@ -47,7 +47,7 @@ TEST_CASE("leaf jetstreams: members, other domains and linked clusters do not co
   REQUIRE(f.hears(10s));
   SECTION("a member") { f.is_member = true; }
   SECTION("apart on purpose") { f.options.js.extension = config::extension_wish::no_extend; }
-  SECTION("this server is the hub") { f.options.leafnodes.remotes.clear(); }
+  SECTION("no leaf connections") { f.options.leafnodes.remotes.clear(); }
   SECTION("a remote in another account") { f.options.leafnodes.remotes[0].account = "A"; }
   SECTION("the link can extend") { f.census.uplink = uplink_state::shared; }
   SECTION("another domain") { f.word.domain = "hub"; }
@@ -57,6 +57,18 @@ TEST_CASE("leaf jetstreams: members, other domains and linked clusters do not co
   SECTION("a configured gateway") { f.options.gateway.gateways.emplace_back().name = "hub"; }
   CHECK_FALSE(f.hears(20s));
   CHECK(f.found.names().empty());
+}
+
+TEST_CASE("leaf jetstreams: a hub has a problem only if it cannot be extended", "[system]") {
+  refused_leaf f;
+  f.options.leafnodes.remotes.clear();
+  f.options.leafnodes.port = 7422;
+  f.hears(0s);
+  CHECK(f.hears(10s));
+  CHECK(f.found.names().empty());
+  f.options.cluster.port = 0;
+  CHECK(f.hears(20s));
+  CHECK(f.found.names().size() == 1);
 }
 
 TEST_CASE("leaf jetstreams: a lone server reports at once, and a bounded number", "[system]") {

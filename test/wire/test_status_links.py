@@ -92,7 +92,8 @@ class SecondJetStream(StatusCase):
         found = self.problem(edge, "hub_not_extended")
         self.assertEqual((found["severity"], found["link"]), ("warning", "hub"))
         self.assertIn("extension_hint: no_extend", found["advice"])
-        self.assertEqual(problems(hub, "hub_not_extended") + problems(hub, "second_jetstream") + problems(edge, "second_jetstream"), [])
+        self.assertEqual(self.problem(hub, "hub_not_extended")["link"], "edge")
+        self.assertEqual(problems(hub, "second_jetstream") + problems(edge, "second_jetstream"), [])
 
     def test_of_a_leaf_node_is_none(self) -> None:
         system = "accounts { SYS { users: [{user: s, password: p}] } }\nsystem_account: SYS\n"
