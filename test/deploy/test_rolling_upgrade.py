@@ -62,6 +62,12 @@ class OneNode(UpgradeCase):
         done = self.run_tool("rolling-upgrade", "--dir", self.cluster_folder, "--server", server_binary())
         self.assertIn("run this version already", done.stderr)
 
+    def test_a_missing_permission_is_named(self) -> None:
+        for right in ("publish", "subscribe"):
+            with Server(config=f"authorization {{ users: [{{user: a, password: b, permissions: {{ {right}: orders }} }}] }}") as server:
+                nodes = self.write("nodes.toml", f'[node.a]\nurl = "nats://a:b@127.0.0.1:{server.port}"\nrestart = "false"')
+                self.assertRegex(self.run_tool("rolling-upgrade", nodes, code=2).stderr, "Permissions Violation.*subscribe to _troupe.>")
+
     def test_own_nodes(self) -> None:
         node = self.start(server_binary(), 1).nodes[0]
         nodes = self.write("nodes.toml", f"""
@@ -72,6 +78,7 @@ class OneNode(UpgradeCase):
         """)
         done = self.run_tool("rolling-upgrade", nodes)
         self.assertIn("a: ", done.stderr)
+        self.assertIn("warning: a has not restarted", done.stderr)
         self.assertIn(" 0 lost", done.stdout)
         self.assertTrue(os.path.exists(self.path("said")))
         failing = self.write("failing.toml", f'[node.a]\nurl = "{node.address}"\nrestart = "echo no; exit 3"')
@@ -98,6 +105,7 @@ class ClientCertificate(ToolCase):
         self.assertIn("requires a client certificate: set NATS_CERT", self.upgrade(2, NATS_CERT=""))
         self.assertIn("NATS_CERT and NATS_KEY have to name", self.upgrade(2, NATS_KEY=STRANGER.key))
         self.assertIn("NATS_CA has to name", self.upgrade(2, NATS_CA=self.path("none")))
+        self.assertIn("check NATS_CA", self.upgrade(2, NATS_CA=""))
         self.assertIn(" 0 lost", self.upgrade(0))
 
     def test_the_monitor_is_verified_by_the_same_authority(self) -> None:
@@ -192,6 +200,7 @@ class TwoNodes(UpgradeCase):
         for server in (server_binary(), other):
             done = self.run_tool("rolling-upgrade", "--dir", self.cluster_folder, "--server", server)
             self.assertEqual(re.findall(r"^(n\d): .* in ", done.stderr, re.M), ["n1", "n2"])
+            self.assertNotIn("has not restarted", done.stderr)
             for lost, moving in re.findall(r"([\d,]+) lost, ([\d,]+) of them", done.stdout):
                 self.assertEqual(lost, moving, done.stdout)
 

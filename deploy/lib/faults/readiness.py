@@ -1,6 +1,9 @@
 """Whether a cluster is as it should be. Messages between all nodes are the proof; pages that exist have to agree."""
 
+import ssl
 import time
+
+from raw_client import pub
 
 from . import pages
 from .address import FAILURES, Address, connect
@@ -20,10 +23,26 @@ def unreachable(nodes: dict[str, Address]) -> list[str]:
                 connect(address, "probe").close()
             except FAILURES as e:
                 cause = "nothing listens there" if isinstance(e, ConnectionRefusedError) else plain(str(e))
+                if isinstance(e, ssl.SSLCertVerificationError):
+                    cause = f"its certificate is not trusted: {plain(e.verify_message)} (check NATS_CA and the host in the URL)"
                 found.append(f"{name} takes no client at {address}: {cause}")
         if not found or time.monotonic() > end:
             return found
         time.sleep(0.2)
+
+
+def denial(address: Address, prefix: str) -> str | None:
+    """The server's error if the login may not use the test subjects. None also if the node is down."""
+    subject = f"{prefix}.mesh.probe"
+    try:
+        with connect(address, "probe") as client:
+            client.send(pub(subject) + f"SUB {subject} 1\r\nPING\r\n".encode())
+            while (op := client.read_op()) != b"PONG\r\n":
+                if op.startswith(b"-ERR 'Permissions Violation"):
+                    return plain(op[4:].decode(errors="replace").strip(" '\r\n"))
+    except FAILURES:
+        pass
+    return None
 
 
 def cluster_of(monitor: str | None) -> str | None:

@@ -96,7 +96,7 @@ def text(scenario: Scenario, result: Result, failed: list[str]) -> str:
 
 def upgrade_text(verdict: Verdict) -> str:
     """Each step of an upgrade, and what its clients noticed."""
-    lines = [f"{count(verdict.sent, 'message')} meanwhile, {verdict.lost:,} lost; longest gap {seconds(verdict.gap.seconds)}"
+    lines = [f"{count(verdict.sent, 'core message')} meanwhile, {verdict.lost:,} lost; longest gap {seconds(verdict.gap.seconds)}"
              + (f" ({named(verdict.gap.path)})" if verdict.gap.path else "")]
     for outcome in verdict.outcomes:
         if outcome.lost:

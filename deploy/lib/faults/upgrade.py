@@ -211,6 +211,7 @@ def upgrade(nodes: Upgradable, subject: str, known: list[str], gates: Gates, eve
         # A node that was not healthy before is under repair, and may need the next ones to get well.
         gated = jetstream_of(nodes.addresses[name], nodes.monitors[name]) and not unhealthy(nodes, name)
         before = version(nodes.addresses[name])
+        old_id = server_id(nodes.addresses[name])
         event = Event(name, (name,), time.monotonic())
         events.append(event)
         done.append(name)
@@ -227,6 +228,8 @@ def upgrade(nodes: Upgradable, subject: str, known: list[str], gates: Gates, eve
         if wrong:
             raise Problem(f"stopped at {name}: {'; '.join(wrong[:5])}\nto go back: {nodes.way_back(done)}")
         note(f"{event.name} in {seconds(event.ended - event.began)}")
+        if old_id and old_id == server_id(nodes.addresses[name]):
+            note(f"warning: {name} has not restarted. Unless it was upgraded before, check its restart command")
 
 
 def pending_upgrades(monitors: dict[str, str | None]) -> list[str]:
@@ -250,6 +253,15 @@ def upgrade_notice(members: tuple[str, ...], level: int, pending: dict[str, Any]
     if pending["level"] > level:
         lines.append(f"after that no node can go back to a release without level {pending['level']}")
     return plain("\n  ".join(lines))
+
+
+def server_id(address: Address) -> str | None:
+    """Changes at each start. None if the node is down."""
+    try:
+        with connect(address, "version") as client:
+            return str(client.info.get("server_id", ""))
+    except FAILURES:
+        return None
 
 
 def version(address: Address) -> str:
