@@ -390,6 +390,18 @@ TEST_CASE("meta core: a restore reserves name, subjects and limits until it ends
   CHECK(f.catalog.load_of(raft::node_id{1}).reserved_storage == 100);
 }
 
+TEST_CASE("meta core: a running restore counts in the placement of the next") {
+  meta_leader f(2);
+  f.use_built_level();
+  f.caller.favorite = raft::node_id{1};
+  f.caller.restore = 7;
+  REQUIRE(f.change(api_call::stream_restore, "S") == 0);
+  f.caller.favorite = {};
+  f.caller.restore = 0;
+  REQUIRE(f.change(api_call::stream_restore, "T") == 0);
+  CHECK(f.reply.streams.at(0).peers == nodes({2}));
+}
+
 TEST_CASE("meta core: at the first level a restore is only checked") {
   meta_leader f(1);
   f.caller.favorite = raft::node_id{1};

@@ -271,6 +271,15 @@ class OperatorMode(ReplicaCase):
         nodes[0].kill()
         self.assertEqual(TokenAsker(self, nodes[1].server, key).api("STREAM.INFO.S")["state"]["messages"], 1)
 
+    def test_restores_of_an_account_that_one_node_has_loaded(self) -> None:
+        op, key = Operator(), Key(ACCOUNT)
+        web = AccountServer({op.system.public: op.system_jwt, key.public: op.account(key, {"disk_storage": -1, "streams": -1})})
+        self.addCleanup(web.close)
+        nodes = self.form(f'{ON}operator: {op.jwt}\nsystem_account: {op.system.public}\nresolver: URL("{web.url}")\n')
+        a = TokenAsker(self, nodes[0].server, key)
+        for name in "ST":  # the meta leader chooses another node for at least one
+            self.assertIn("deliver_subject", a.api(f"STREAM.RESTORE.{name}", {"config": {"name": name, "storage": "file"}, "state": {}}))
+
     def test_claims_that_take_jetstream_away_and_give_it_back(self) -> None:
         op, key = Operator(), Key(ACCOUNT)
         nodes = self.form(f"{ON}system_account: {op.system.public}\n" + op.config(resolver="{type: full, dir: jwt}"))

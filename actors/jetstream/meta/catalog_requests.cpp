@@ -11,6 +11,7 @@
 #include "actors/jetstream/api/common_answers.hpp"
 #include "actors/jetstream/meta/admission.hpp"
 #include "actors/jetstream/meta/remote_streams.hpp"
+#include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "config/version.hpp"
@@ -35,6 +36,15 @@ bool is_scaling_without_room(const change_call& call, const call_reply& reply,
   const stream_config next = outline_stream_config(call.stream, call.body);
   return stream && std::max<std::int64_t>(next.num_replicas, 1) != std::ssize(stream->goal())
          && reply.response == error_response(call.what, lack_of_room(next.storage));
+}
+
+/// The node that is to reserve a restore which the meta leader has placed on `peers`. A node takes
+/// no requests of an account that it has not loaded, so this one then tries in its place.
+raft::node_id receiver_among(const std::vector<raft::node_id>& peers, routing::account& in,
+                             raft::raft_port& port) {
+  if (has_node(peers, port.self())) return port.self();
+  const routing::shard_actor& shard = in.shard(port.home().index());
+  return shard.core().has_interest(forward_subject(peers.front())) ? peers.front() : port.self();
 }
 
 } // namespace
@@ -270,8 +280,10 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   if (!call) return r->refuse(api_errc::no_limits);
   if (is_scoped) call->body = R"({"config":)" + to_json(asked.config) + "}";
   const bool migrates = r->route.purpose == request_purpose::migration;
-  // Otherwise the node of the command would get all streams.
-  const bool may_stay = !migrates || r->request->route.deadline != nanos{};
+  // The first call has no favorite, or the node that is asked would get all streams. The chosen
+  // node calls again. Without private transfers, clients could read a backup on its way there.
+  const bool may_stay = r->request->route.deadline != nanos{}
+                        || (!migrates && context_.port.level() < private_transfers.since);
   if (may_stay) call->restore = random_seed() | 1;
   else call->favorite = {};
   const auto ticket = may_stay ? restores_.open(call->restore) : nullptr;
@@ -280,6 +292,9 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
       return r->respond(reply.response);
     const std::vector<raft::node_id>& peers = reply.streams[0].peers;
     if (migrates && r->route.version == 0) return r->respond(restore_response({})); // a dry run
+    if (!migrates && !ticket)
+      return router_.pass(r, receiver_among(peers, *r->request->account, context_.port),
+                          request_purpose::alone);
     const raft::node_id self = context_.port.self();
     r->route.restore = has_node(peers, self) ? ticket : nullptr;
     if (r->route.restore) restores_.on_granted(sent);

@@ -55,6 +55,15 @@ struct placement_candidate {
   bool is_kept = false;
 };
 
+/// Restores and migrations that run at the same time would otherwise all choose one node.
+node_load load_with_restores(const meta_catalog& catalog, raft::node_id node) {
+  node_load load = catalog.load_of(node);
+  for (const auto& [account, in] : catalog.restores())
+    for (const auto& [name, stream] : in.streams)
+      if (has_node(stream->peers, node)) ++load.streams;
+  return load;
+}
+
 bool is_node_full(const meta_catalog& catalog, const placement_request& request,
                   raft::node_id node) {
   const auto at = std::ranges::find(request.heard, node, &heard_node::id);
@@ -97,7 +106,7 @@ std::vector<placement_candidate> candidates_in(const meta_catalog& catalog,
     if (has_node(request.barred, id) || catalog.role_of(id) != node_role::member) continue;
     const auto heard = std::ranges::find(request.heard, id, &heard_node::id);
     const placement_candidate one{&node, heard != request.heard.end() && heard->is_up,
-                                  catalog.load_of(id), has_node(request.kept, id)};
+                                  load_with_restores(catalog, id), has_node(request.kept, id)};
     if ((one.is_kept && !request.is_move)
         || (node.cluster == cluster && takes_replica(catalog, request, one, why)))
       out.push_back(one);
