@@ -37,7 +37,11 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
       [this](const route_introduced& route) { on_introduced(route); },
       [this](const route_info& route) { on_info(route); },
       [this](const route_pong& route) {
-        if (links_.find(route.link) != nullptr) topology_.on_pong(route.link, home().now());
+        if (const route_entry* const link = links_.find(route.link)) {
+          if (!link->server_id.empty() && topology_.has_dialed(route.link))
+            history_.admitted(route.link, topology_.name_of(route.link));
+          topology_.on_pong(route.link, home().now());
+        }
         arm();
       },
       [this](const links::open_socket_ptr& socket) { on_accepted(std::move(*socket)); },
@@ -133,7 +137,9 @@ void cluster_actor::on_dialed(links::dialed_route& route) {
 void cluster_actor::admit(link_id id, const route_slot& slot) {
   route_entry* const link = links_.find(id);
   if (link == nullptr) return;
-  history_.admitted(id, topology_.name_of(id));
+  // The peer may still close a dialed route as a duplicate, and sends no reason. Such a route
+  // counts as established only after its first PONG.
+  if (!topology_.has_dialed(id)) history_.admitted(id, topology_.name_of(id));
   // The border stands before the first line of interest passes.
   link->server_id = topology_.server_at(id);
   parts_.roster->set_routes(tally_routes(topology_));
@@ -145,7 +151,10 @@ void cluster_actor::admit(link_id id, const route_slot& slot) {
 }
 
 void cluster_actor::close(link_id id, closed_reason why, std::string_view err) {
-  if (dialing_.erase(id) != 0) history_.ended(id, why);
+  // If the peer closes at the same time, the link exits with another reason than this one.
+  const bool is_planned =
+      why == closed_reason::duplicate_route || why == closed_reason::route_removed;
+  if (dialing_.erase(id) != 0 || is_planned) history_.ended(id, why);
   route_entry* const link = links_.find(id);
   if (link == nullptr) return;
   if (!err.empty()) link->complain(std::string(err));

@@ -59,7 +59,8 @@ void link_history::complained(link_id link, std::string_view text) {
 
 void link_history::ended(link_id link, closed_reason why) {
   const auto node = links_.extract(link);
-  if (node.empty() || why == closed_reason::duplicate_route) return;
+  if (node.empty() || why == closed_reason::duplicate_route || why == closed_reason::route_removed)
+    return;
   const open_link& was = node.mapped();
   was.of->losses += was.admitted ? 1 : 0;
   was.of->last_error = was.complaint.empty() ? std::string(to_text(why)) : was.complaint;

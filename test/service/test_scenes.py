@@ -66,6 +66,7 @@ class Scenes(StatusCase):
             self.addCleanup(peer.kill)
             wait_until(lambda n=lost: [(x["state"], x["losses"]) for x in server.json("/statusz?links=1")["links"]] == [("up", n)], "the route")
             if lost < 3:
+                self.joined(server, peer)  # only a route that the peer has confirmed can be lost
                 peer.kill()
         self.first_screen(server, "link_lost", '"shop-2"', "lost: 3", "flaps", address)
         self.page.shows("#nodes", "shop-1", "shop-2\tok")

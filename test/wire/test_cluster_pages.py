@@ -169,6 +169,7 @@ class Own(Pages, ClusterCase):
         name = seed.json("/varz")["server_name"]
         link, = self.cluster_actor(second)["children"]
         self.assertEqual((link["name"], link["state"], link["restarts"], link["rid"] > 0), (name, "running", 0, True))
+        self.joined(seed, second)  # only a route that the peer has confirmed can be lost
         seed.kill()
         wait_until(lambda: self.cluster_actor(second)["children"][0]["state"] == "connecting", "the end of the route")
         link, = self.cluster_actor(second)["children"]

@@ -1,5 +1,7 @@
 """Leaf nodes, gateways and the JetStream of peers in /statusz, its problems and its metrics."""
 
+import json
+import socket
 import tempfile
 import unittest
 
@@ -52,6 +54,53 @@ class Links(StatusCase):
         wait_until(lambda: [(x["peer"], x["state"]) for x in near.json("/statusz?links=1")["links"]] == [("far", "up")], "one link")
         far.kill()
         self.assertEqual(self.problem(near, "link_down")["link"], "far")
+
+
+class RouteLosses(StatusCase):
+    def config(self, route: str = "") -> str:
+        return f'server_name: near\ncluster {{ name: west, listen: "127.0.0.1:-1", pool_size: -1, compression: off, routes: [{route}] }}'
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.listener.settimeout(30)
+        self.dialing = self.config(f'"nats://127.0.0.1:{self.listener.getsockname()[1]}"')
+        self.near = self.start(config=self.dialing, monitor=True)
+
+    def accept(self, confirm: bool = True) -> socket.socket:
+        """Plays the server "far" up to the first PING of the next route."""
+        route = self.enterContext(self.listener.accept()[0])
+        route.settimeout(30)
+        info = {"server_id": "id-of-far", "server_name": "far", "cluster": "west", "proto": 2, "port": self.listener.getsockname()[1]}
+        route.sendall(f"INFO {json.dumps(info)}\r\n".encode())
+        with route.makefile("rb") as lines:
+            self.assertIn(b"PING\r\n", lines)
+            if confirm:
+                route.sendall(b"PONG\r\nPING\r\n")
+                self.assertIn(b"PONG\r\n", lines)
+        return route
+
+    def losses_after_redial(self) -> float:
+        self.accept()
+        return metric(self.near, "troupe_route_losses", peer="far")
+
+    def test_a_route_that_breaks_is_lost(self) -> None:
+        self.accept().close()
+        self.assertEqual(self.losses_after_redial(), 1)
+
+    def test_a_duplicate_that_the_peer_closes_is_not_lost(self) -> None:
+        self.accept(confirm=False).close()
+        self.assertEqual(self.losses_after_redial(), 0)
+
+    def test_a_route_that_a_reload_removes_is_not_lost(self) -> None:
+        route = self.accept()
+        self.near.reload(self.config())
+        while route.recv(65536):
+            pass
+        route.close()
+        self.near.reload(self.dialing)
+        self.assertEqual(self.losses_after_redial(), 0)
+        self.assertEqual(problems(self.near, "link_lost"), [])
 
 
 class SecondJetStream(StatusCase):
