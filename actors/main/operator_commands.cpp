@@ -1,11 +1,12 @@
 #include "actors/main/operator_commands.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <thread>
 
 #include "actors/fetch/fetch_tls.hpp"
@@ -45,11 +46,25 @@ int command_failed(const operator_command& command, const error& why) {
   return exit_failed;
 }
 
+result<pid_t> find_only_process() {
+  config::signal_request all;
+  all.is_prefix = true;
+  const auto servers = find_servers(all);
+  if (!servers)
+    return error{errc::not_found,
+                 "no server is running here. Run this on the server's machine or in its container"};
+  if (servers->size() == 1) return servers->front();
+  return error{errc::unavailable,
+               fmt::format("several servers are running (pids {}). Add the pid or pid file of one "
+                           "Troupe server to the command",
+                           fmt::join(*servers, ", "))};
+}
+
 result<pid_t> find_process(const std::string& target) {
-  const auto request = config::parse_signal(target.empty() ? "reload" : "reload=" + target,
-                                            config::system_environment());
+  if (target.empty()) return find_only_process();
+  const auto request = config::parse_signal("reload=" + target, config::system_environment());
   if (!request) return request.error();
-  if (!target.empty() && (request->is_prefix || request->pid.empty()))
+  if (request->is_prefix || request->pid.empty())
     return error{errc::malformed, target + " does not name one process"};
   const auto servers = find_servers(*request);
   if (!servers) return servers.error();
@@ -110,7 +125,19 @@ std::string monitor_authorization() {
   return login.empty() ? login : "Basic " + base64_encode(login);
 }
 
+/// A file that is merely named like a host or a port must not hide that address.
+bool looks_like_pid_file(const std::string& target) {
+  std::error_code ignored;
+  return (target.ends_with(".pid") || target.find('/') != std::string::npos)
+         && std::filesystem::is_regular_file(target, ignored);
+}
+
 result<std::string> fetch_page(const operator_command& command, const std::string& path) {
+  if (looks_like_pid_file(command.target))
+    return error{errc::malformed,
+                 fmt::format("{} is a file. Give the server's monitoring port (-m or http_port) as "
+                             "a port, host:port or URL, as in `troupe {} 127.0.0.1:8222`",
+                             command.target, command.name)};
   http_question question;
   const std::string base = config::monitor_url(command.target);
   question.url = base + path;

@@ -159,15 +159,31 @@ class Commands(StatusCase):
         server.reload("http_base_path: /other")
         self.assertEqual(server.json("/flag/varz")["http_base_path"], "/flag")
 
+    def test_without_a_pid_there_must_be_one_server(self) -> None:
+        isolated = ["unshare", "--map-root-user", "--pid", "--fork", "--mount-proc"]  # hides the servers of other tests
+        if not shutil.which("unshare") or subprocess.run([*isolated, "true"], capture_output=True).returncode != 0:
+            self.skipTest("needs a pid namespace")
+        two = 'printf troupe > /proc/self/comm; ("$@"; exit $?); exit $?'  # the shell and its subshell pass for servers
+        for script, args, text in [
+            (two, ["migrate", "--dry-run"], "several servers are running (pids 1, 2). Add the pid or pid file"),
+            (two, ["--signal", "reload"], "nats-server: multiple nats-server processes running:\n1\n2\n"),
+            ('"$@"; exit $?', ["reload"], "no server is running here"),
+        ]:
+            with self.subTest(args=args):
+                done = subprocess.run([*isolated, "sh", "-c", script, "sh", server_binary(), *args], capture_output=True, text=True, timeout=60)
+                self.assertEqual((done.returncode, text in done.stderr), (1, True), done.stderr)
+
     def test_wrong_use(self) -> None:
         server = self.start(config="http_base_path: /x", monitor=True)
         port = server.monitor_port
         unused = self.enterContext(socket.socket())
         unused.bind(("127.0.0.1", 0))
+        pid_file = server.write("t1.pid", str(server.pid))
         for args, code, text in [
             (["reload", os.getpid()], 1, "is not a Troupe server"), (["reload", server.write("empty", "")], 1, "does not name one process"),
             (["reload", server.pid, "--sort=cid"], 2, "unknown flag"), (["status", port, "more"], 2, "unexpected argument"),
             (["top", port, "--sort", "x"], 2, "one of pending"), (["top", port, "--interval=nan"], 2, "takes seconds"),
+            (["status", pid_file], 1, "is a file. Give the server's monitoring port"), (["top", pid_file], 1, "`troupe top 127.0.0.1:8222`"),
             (["top", port, "--count"], 2, "whole number"), (["top", "-h"], 0, "--interval <seconds>"),
             (["status", unused.getsockname()[1]], 1, "refused"), (["status", port], 1, "HTTP status 404"),
             (["status", f"127.0.0.1:{port}/x/varz?"], 1, "not a monitoring page"), (["status", f"127.0.0.1:{port}/x/"], 0, ": ok"),
