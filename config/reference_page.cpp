@@ -11,15 +11,14 @@ namespace {
 
 constexpr std::string_view intro = R"(# Configuration
 
-All options of the configuration file. This page is written by `troupe --help_config` from the table that the server
-reads files with; a test sees that it is up to date.
+All options of the configuration file. `troupe --help_config` generates this page from the server's option table.
 
 The grammar is the NATS server's: `name: value`, `name = value` or `name value`; `{ }` around maps, `[ ]` around
 lists; commas or new lines between entries; `#` and `//` start comments; `$NAME` for a key defined above or an
 environment variable. Names do not depend on case. Plain JSON is fine too.
 
-`include 'file'` stands for what the file says, also within a list. Its path counts from the folder of the file that
-includes it. `include 'users/*.conf'` takes all that match, in the order of their names. Files may be UTF-8 or UTF-16.
+`include 'file'` inserts the contents of a file, also within a list. The path is relative to the including file.
+`include 'users/*.conf'` inserts all matching files, sorted by name. Files may be UTF-8 or UTF-16.
 
 - **Integers** take units: `k m g t p e` are powers of 1000; `kb ki kib` and so on powers of 1024.
 - **Durations** are texts: `"500ms"`, `"2m"`, `"1h30m"`. A plain number is seconds, and is warned about.
@@ -27,10 +26,10 @@ includes it. `include 'users/*.conf'` takes all that match, in the order of thei
 - **Sizes** are integers, or texts that end in `K`, `M`, `G` or `T` (powers of 1024). An **address** is a port or
   `"host:port"`.
 - **Reload**: `live` takes effect when the file is read again (SIGHUP, `troupe --signal reload`); `restart` makes a
-  reload that changes it fail as a whole, and nothing changes.
+  reload that changes it fail as a whole, and nothing changes. Some `live` options allow only certain changes.
 - **State**: `works`; `not yet`: accepted with a warning and without effect; `not yet, refused`: it should protect
   something, so the server does not start with it (`--allow_unsupported` starts it UNPROTECTED); `refused`: always an
-  error; `no effect`: accepted, and nothing is wanted.
+  error; `no effect`: accepted and ignored, because Troupe does not need it.
 
 `troupe -t -c FILE` checks a file and prints every problem with its place. `troupe --unsupported` lists what is not
 built. A heading is the path of a block in the file: `NAME` stands for a name of your choice, and `users.N` for each

@@ -279,7 +279,8 @@ result<void> check_jetstream(const server_options& before, const server_options&
   if (before.store_dir != after.store_dir) return refuse("jetstream storage directory");
   for (auto limit : {&js::max_memory, &js::max_storage}) {
     if (a.*limit == b.*limit) continue;
-    if (a.*limit < 0) return refuse("jetstream dynamic max memory and store");
+    if (a.*limit < 0)
+      return refuse("jetstream dynamic max memory and store: restart the server to add max_mem or max_file");
     if (b.*limit < 0) return refuse("jetstream max memory and max store");
     if (b.*limit < a.*limit) return refuse("decreasing jetstream max memory and store");
   }

@@ -104,6 +104,17 @@ TEST_CASE("reload core: what cannot change is refused in the server's words", "[
   }
 }
 
+TEST_CASE("reload core: adding a storage limit needs a restart, as the reference says", "[reload]") {
+  for (const char* name : {"max_mem", "max_file"}) {
+    const std::string limit = std::string("jetstream { ") + name;
+    auto p = plan("jetstream {}", limit + ": 1000 }");
+    REQUIRE_FALSE(p);
+    CHECK(p.error().context.ends_with("restart the server to add max_mem or max_file"));
+    CHECK(plan(limit + ": 1000 }", limit + ": 2000 }"));
+    CHECK(config::find_option("jetstream", name)->doc.ends_with("needs a restart."));
+  }
+}
+
 TEST_CASE("reload core: a random port stays, a written one moves the listener", "[reload]") {
   auto same = plan("port: 5000\nhttp_port: 5001", "port: -1\nhttp_port: -1");
   REQUIRE(same);
