@@ -69,7 +69,7 @@ def _inverse(poly):
 
 
 def _each(function, *vectors):
-    return [list(map(function, *polys)) for polys in zip(*vectors)]
+    return [list(map(function, *polys)) for polys in zip(*vectors, strict=True)]
 
 
 def _norm(vector):
@@ -87,7 +87,7 @@ def _matrix(p, rho):
 
 def _apply(p, public, vector):
     transformed = [_ntt(poly) for poly in vector]
-    return [_inverse(map(sum, zip(*_each(int.__mul__, row, transformed)))) for row in _matrix(p, public[:32])]
+    return [_inverse(map(sum, zip(*_each(int.__mul__, row, transformed), strict=True))) for row in _matrix(p, public[:32])]
 
 
 def _scaled(challenge, vector):
