@@ -189,7 +189,7 @@ class Backups(BackupCase):
         self.assertIn("replicas", texts(self.restore(server, code=1), "failed")["A S"])
         self.assertEqual(list(texts(self.restore(server, "--replicas", "1", "--stream", "S"), "restored")), ["A S"])
 
-    def test_restored_streams_are_spread_like_new_ones(self) -> None:
+    def test_only_the_command_spreads_restored_streams(self) -> None:
         via = self.form(ACCOUNTS + "jetstream: enabled\n")[0]
         a, client = self.at(via), Asker(self, via.server)
         names = "STUVWX"
@@ -198,7 +198,7 @@ class Backups(BackupCase):
             a.store(f"{name.lower()}.a", name)
         self.backup(via.server)
         snapshots = [snapshot(client, name) for name in names]
-        for way in ("command", "client"):
+        for way, leaders in (("command", ["n0", "n0", "n1", "n1", "n2", "n2"]), ("client", [via.name] * 6)):
             with self.subTest(way):
                 for name in names:
                     self.assertNotIn("error", a.api(f"STREAM.DELETE.{name}"))
@@ -208,7 +208,7 @@ class Backups(BackupCase):
                     for config, archive in snapshots:
                         self.assertNotIn("error", restore(client, config, archive))
                 self.assertEqual([a.bodies(name) for name in names], [{1: name.encode()} for name in names])
-                self.assertEqual(sorted(self.leader(name).name for name in names), ["n0", "n0", "n1", "n1", "n2", "n2"])
+                self.assertEqual(sorted(self.leader(name).name for name in names), leaders)
 
     def test_a_backup_of_format_1(self) -> None:
         """The archive is never written again. It has two runs."""

@@ -169,8 +169,7 @@ class Tenant(ReplicaCase):
         wait_until(lambda: codes() == [None] * 3, "the end of the reservation")
 
     def test_a_restore_fails_if_its_subject_was_taken_while_its_server_was_away(self) -> None:
-        nodes = self.plan([self.config + f"server_tags: [n{n}]" for n in range(3)])
-        self.cluster.start()
+        nodes = self.form(self.config)
         leader = self.named(nodes[0].meta()["leader"])
         away = self.others(leader)[0]
         a, other = self.at(away), self.at(leader)
@@ -178,7 +177,6 @@ class Tenant(ReplicaCase):
         other.store("s", os.urandom(50_000))
         config, archive = snapshot(Asker(self, leader.server, **self.login), "S")
         other.api("STREAM.DELETE.S")
-        config["placement"] = {"tags": [away.name]}
         subject = a.api("STREAM.RESTORE.S", {"config": config, "state": {}})["deliver_subject"]
         away.server.signal(signal.SIGSTOP)
         try:

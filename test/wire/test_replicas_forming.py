@@ -12,6 +12,7 @@ from typing import Any
 
 from harness import Server, pub, wait_until
 from harness.account_server import AccountServer
+from harness.commands import command, texts
 from harness.consumers import Reader, seqs
 from harness.jetstream_accounts import TokenAsker, code, next_json
 from harness.jetstream_cluster import Node
@@ -275,10 +276,14 @@ class OperatorMode(ReplicaCase):
         op, key = Operator(), Key(ACCOUNT)
         web = AccountServer({op.system.public: op.system_jwt, key.public: op.account(key, {"disk_storage": -1, "streams": -1})})
         self.addCleanup(web.close)
-        nodes = self.form(f'{ON}operator: {op.jwt}\nsystem_account: {op.system.public}\nresolver: URL("{web.url}")\n')
-        a = TokenAsker(self, nodes[0].server, key)
+        trust = f'operator: {op.jwt}\nsystem_account: {op.system.public}\nresolver: URL("{web.url}")\n'
+        single, backups = self.start(trust), os.path.join(self.folder(), "backups")
+        a = TokenAsker(self, single, key)
         for name in "ST":  # the meta leader chooses another node for at least one
-            self.assertIn("deliver_subject", a.api(f"STREAM.RESTORE.{name}", {"config": {"name": name, "storage": "file"}, "state": {}}))
+            self.assertNotIn("error", a.api(f"STREAM.CREATE.{name}", {"name": name}))
+        command(single, "backup", backups)
+        lines = command(self.form(ON + trust)[0].server, "restore", backups)
+        self.assertEqual(set(texts(lines, "restored")), {f"{key.public} {name}" for name in "ST"})
 
     def test_claims_that_take_jetstream_away_and_give_it_back(self) -> None:
         op, key = Operator(), Key(ACCOUNT)

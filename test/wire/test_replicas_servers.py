@@ -80,7 +80,6 @@ class Removal(ServersCase):
         self.a.api("STREAM.DELETE.S")
         wait_until(lambda: not self.holders(), "the deletion")
         client = self.at(self.cluster.nodes[2])
-        config["placement"] = {"tags": ["pinned"]}
         subject = client.api("STREAM.RESTORE.S", {"config": config, "state": {"messages": 0}})["deliver_subject"]
         self.cluster.nodes[2].server.wait_log("Starting restore")
         client.ask(subject, archive)
@@ -99,7 +98,7 @@ class Removal(ServersCase):
         wait_until(lambda: len(os.listdir(nodes[2].store + "/troupe/streams")) == 1, "the folder of P to be the only one")
 
     def test_a_removal_breaks_a_restore_off_and_leaves_no_files(self) -> None:
-        nodes = self.begin("", "", PINNED)
+        nodes = self.begin("", "", "")
         client, subject = self.begin_restore()
         self.remove("n2")
         nodes[2].server.wait_log("Restore failed for stream")
@@ -107,7 +106,7 @@ class Removal(ServersCase):
         wait_until(lambda: client.has_no_responders(subject), "the end of the transfer")
 
     def test_a_restore_that_awaits_the_catalog_is_answered_when_its_server_stops(self) -> None:
-        nodes = self.begin("", "", PINNED)
+        nodes = self.begin("", "", "")
         client, subject = self.begin_restore()
         self.kill(*nodes[:2])
         answers = self.reader(nodes[2], "last")

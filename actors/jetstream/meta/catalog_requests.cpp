@@ -280,10 +280,13 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   if (!call) return r->refuse(api_errc::no_limits);
   if (is_scoped) call->body = R"({"config":)" + to_json(asked.config) + "}";
   const bool migrates = r->route.purpose == request_purpose::migration;
-  // The first call has no favorite, or the node that is asked would get all streams. The chosen
-  // node calls again. Without private transfers, clients could read a backup on its way there.
-  const bool may_stay = r->request->route.deadline != nanos{}
-                        || (!migrates && context_.port.level() < private_transfers.since);
+  // Public chunks stay here if they can: route permissions may block them, and without
+  // `private_transfers` another node would expose a command's backup to clients.
+  const bool is_private =
+      r->route.is_operator() && context_.port.level() >= private_transfers.since;
+  // A command's first call has no favorite, or its node would get all streams. The chosen node
+  // calls again.
+  const bool may_stay = r->request->route.deadline != nanos{} || (!migrates && !is_private);
   if (may_stay) call->restore = random_seed() | 1;
   else call->favorite = {};
   const auto ticket = may_stay ? restores_.open(call->restore) : nullptr;
