@@ -260,7 +260,12 @@ void cluster_actor::on_down(const caf::down_msg& down) {
   const std::optional<route_entry> gone = links_.on_down(down);
   if (!gone) return;
   history_.complained(gone->id, gone->last->last_error);
-  history_.ended(gone->id, links::closed_reason_of(down.reason));
+  const closed_reason why = links::closed_reason_of(down.reason);
+  // A route that times out before its first PONG was not refused, and may have carried messages.
+  if (const auto* known = history_.of_link(gone->id);
+      known != nullptr && !gone->server_id.empty() && why == closed_reason::stale_connection)
+    history_.admitted(gone->id, std::string(known->server));
+  history_.ended(gone->id, why);
   topology_.on_closed(gone->id, home().now());
   arm();
 }

@@ -92,6 +92,13 @@ class RouteLosses(StatusCase):
         self.accept(confirm=False).close()
         self.assertEqual(self.losses_after_redial(), 0)
 
+    def test_a_route_that_times_out_before_its_first_pong_is_lost(self) -> None:
+        refused = self.accept(confirm=False)
+        self.near.reload(self.dialing.replace("pool_size", 'ping_interval: "1s", pool_size'))  # for the next route
+        refused.close()
+        self.accept(confirm=False)
+        self.assertEqual(self.losses_after_redial(), 1)
+
     def test_a_route_that_a_reload_removes_is_not_lost(self) -> None:
         route = self.accept()
         self.near.reload(self.config())
