@@ -57,7 +57,7 @@ void publisher_pacing::on_kept_up(const pace_notice& notice, nanos now) {
     return one.reader == notice.reader && one.link == notice.link;
   };
   const bool takes_first = is_same(first) || (!is_same(second) && first.until <= second.until);
-  (takes_first ? first : second) = {notice.reader, notice.link, now + recent};
+  (takes_first ? first : second) = report{notice.reader, notice.link, now + recent};
 }
 
 void publisher_pacing::on_read(int64_t bytes, nanos now) {
