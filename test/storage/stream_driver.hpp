@@ -117,7 +117,7 @@ public:
   void fetch(stream_seq s) {
     std::string buffer;
     const auto where = store->place_of(s);
-    if (where) (void)where->read(buffer, wait_mode::may_wait);
+    if (where) (void)where->read(buffer, wait_mode::prefetch);
   }
 
   void remove(stream_seq s, bool erase) {
