@@ -222,7 +222,8 @@ TEST_CASE("slot: another stream of its name is quarantined, and a lost one is re
 TEST_CASE("slot: a dropped replica in memory leaves its group before it is deleted") {
   driven_slot s;
   s.run(entry_of(assignment(10, "S", nodes({1, 2, 3}), R"(,"storage":"memory")")));
-  CHECK_THAT(s.run(entry_of(assignment(11, "S", nodes({2})))), Catch::StartsWith("finish "));
+  CHECK_THAT(s.run(entry_of(assignment(11, "S", nodes({2})))),
+             Catch::Matchers::StartsWith("finish "));
 }
 
 TEST_CASE("slot: an option of a later release takes it offline until the option is gone") {

@@ -49,6 +49,6 @@ TEST_CASE("account actor: the end of a shard ends it with that reason, and the o
   f.shard(0, "A").attach_functor([&] { has_other_ended = true; });
   caf::anon_send_exit(account->shard_handles().at(1), caf::exit_reason::user_shutdown);
   f.turn_all();
-  CHECK_THAT(why, Catch::Contains("shard on reactor 1: "));
+  CHECK_THAT(why, ContainsSubstring("shard on reactor 1: "));
   CHECK(has_other_ended);
 }

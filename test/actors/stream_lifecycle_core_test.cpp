@@ -114,5 +114,5 @@ TEST_CASE("lifecycle: a broken stream ends at once, but not under a thread that 
 TEST_CASE("lifecycle: a step out of order violates an invariant, which names its place") {
   CHECK_THROWS_AS(life_in(stream_phase::failed).begin_compaction(), violated_invariant);
   CHECK_THROWS_WITH(life_in(stream_phase::serving).on_reopened(true, 0s),
-                    Catch::Contains("at lifecycle_core.cpp:"));
+                    ContainsSubstring("at lifecycle_core.cpp:"));
 }

@@ -39,7 +39,6 @@ struct throwing_subscriber final : routing::subscriber {
 
 TEST_CASE("stream supervisor: restarts a stream from storage five times, then it is offline",
           "[jetstream]") {
-  using Catch::Matchers::Contains;
   config::server_options options;
   options.jetstream = true;
   options.store_dir = std::filesystem::temp_directory_path() / ("troupe-" + nuid().next());
@@ -61,12 +60,14 @@ TEST_CASE("stream supervisor: restarts a stream from storage five times, then it
   for (uint64_t failures = 1; failures <= 5; ++failures) {
     client->send("PUB S trap 0\r\n\r\n"); // stored; its PubAck throws
     REQUIRE(eventually([&] { return status().restarts == failures; }));
-    CHECK_THAT(ask("$JS.API.STREAM.INFO.S"), Contains(R"("messages":)" + std::to_string(failures)));
+    CHECK_THAT(ask("$JS.API.STREAM.INFO.S"),
+               ContainsSubstring(R"("messages":)" + std::to_string(failures)));
     CHECK_THAT(ask("$JS.API.INFO"),
-               Contains(R"("storage":)" + std::to_string(31 * failures) + ','));
+               ContainsSubstring(R"("storage":)" + std::to_string(31 * failures) + ','));
   }
   client->send("PUB S trap 0\r\n\r\n");
   REQUIRE(eventually([&] { return !status().offline.empty(); }));
-  CHECK_THAT(ask("$JS.API.STREAM.INFO.S"), Contains("10194") && Contains("injected fault"));
+  CHECK_THAT(ask("$JS.API.STREAM.INFO.S"),
+             ContainsSubstring("10194") && ContainsSubstring("injected fault"));
   CHECK(n.stop() == 0);
 }
