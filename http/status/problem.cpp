@@ -70,8 +70,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "its streams, and let no two streams share a "
      "subject. To end this, move the streams and switch JetStream off on one side."},
     {"hub_not_extended", "warning", "",
-     "To keep the two apart, give this server its own JetStream domain, or set `extension_hint: "
-     "no_extend`. To join the hub, see docs/guides/regions.md."},
+     "To keep the two apart, give the leaf node its own JetStream domain, or set `extension_hint: "
+     "no_extend` on this server. To extend the hub, see docs/guides/regions.md."},
     {"clock_skew", "warning", "",
      "Synchronize the clocks of all servers, for example by NTP, and start those that are down."},
     {"jetstream_peer_down", "warning", "",
