@@ -113,6 +113,9 @@ public:
   }
   /// Call it after `show`. Copies of the certificate lift the message above the least fragment size.
   void end_certificate_with_fragment_of(int bytes) {
+#ifdef SSL_OP_NO_TX_CERTIFICATE_COMPRESSION // since OpenSSL 3.2; it would change the size
+    SSL_set_options(ssl_, SSL_OP_NO_TX_CERTIFICATE_COMPRESSION);
+#endif
     X509* const own = SSL_get_certificate(ssl_);
     constexpr int entries = 3, message_head = 8, entry_overhead = 5;
     for (int i = 1; i < entries; ++i) SSL_add1_chain_cert(ssl_, own);

@@ -2,6 +2,7 @@
 // logins.
 #include "config/doubts.hpp"
 #include "config/load.hpp"
+#include "protocol/auth/ml_dsa.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "test/catch.hpp"
 
@@ -47,7 +48,6 @@ TEST_CASE("login options: a mistake is told with its remedy", "[config]") {
            {"allowed_algorithms: []", "allowed_algorithms cannot be empty"},
            {"allowed_algorithms: [ed25519, ml-dsa-44]", "unsupported algorithm \"ml-dsa-44\""},
            {"allowed_algorithms: [ed25519, X-Wing]", "unsupported algorithm \"X-Wing\""},
-           {"allowed_algorithms: ML-DSA-65", "add \"ed25519-nkey\" to the list"},
            {"ocsp { allowed_clockskew: 301 }", "5m1s is not between 0 and 5m0s"},
            {"ocsp { allowed_clockskew: \"-1s\" }", "-1s is not between 0 and 5m0s"},
            {"ocsp { allowed_clockskew: 1.5 }", "unsupported type float64"},
@@ -59,6 +59,13 @@ TEST_CASE("login options: a mistake is told with its remedy", "[config]") {
     INFO(all);
     CHECK(all.find(said) != std::string::npos);
   }
+}
+
+TEST_CASE("login options: ML-DSA alone needs an OpenSSL that has it", "[config]") {
+  const load_result loaded = load_login_options("allowed_algorithms: ML-DSA-65");
+  CHECK(loaded.ok() == has_ml_dsa());
+  if (!has_ml_dsa())
+    CHECK(loaded.to_string().find("add \"ed25519-nkey\" to the list") != std::string::npos);
 }
 
 TEST_CASE("login options: what works otherwise than it reads is warned of", "[config]") {
