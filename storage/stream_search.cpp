@@ -34,14 +34,21 @@ uint64_t stream_store::size_of(stream_seq sequence) const {
   return at ? index_.accounted(at) : 0;
 }
 
+std::optional<stream_seq> stream_store::untimed_first() const {
+  const stream_seq first = index_.marks.live;
+  if (index_.messages() == 0 || timed_ == first) return std::nullopt;
+  if (const auto message = reader_->read(first)) {
+    timed_ = first;
+    first_time_ = message->time;
+  } else if (message.error().code == errc::unavailable) {
+    return first;
+  }
+  return std::nullopt;
+}
+
 int64_t stream_store::first_time() const {
-  if (index_.messages() == 0) return 0;
-  if (timed_ != index_.marks.live)
-    if (const auto message = reader_->read(index_.marks.live)) {
-      timed_ = message->sequence;
-      first_time_ = message->time;
-    }
-  return first_time_;
+  static_cast<void>(untimed_first());
+  return index_.messages() == 0 ? 0 : first_time_;
 }
 
 std::optional<subject_state> stream_store::subject(std::string_view subject) const {

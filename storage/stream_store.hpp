@@ -68,8 +68,8 @@ struct store_state {
   uint64_t bytes = 0; // as nats-server counts them
   stream_seq first{}; // one behind the last if there are no messages
   stream_seq last{};  // one before the configured first if there never were any
-  int64_t first_time =
-      0; // 0 if there are no messages; earlier than the truth while its record is not in memory
+  /// 0 if there are no messages. That of an earlier message while untimed_first() has a value.
+  int64_t first_time = 0;
   int64_t last_time = 0;
   uint64_t subjects = 0;  // may count removed ones until settle() has nothing to do
   uint64_t deleted = 0;   // sequences between first and last without a message
@@ -180,6 +180,8 @@ public:
     now.unwritten = writer_->unwritten();
     return now;
   }
+  /// The first message, if state() lacks its time until a prefetch().
+  std::optional<stream_seq> untimed_first() const;
   /// The share of a message in `bytes`; 0 if it is not there.
   uint64_t size_of(stream_seq sequence) const;
   /// Nothing if it has no messages. O(its messages) once after its last one was removed, or many

@@ -123,6 +123,7 @@ public:
   void remove(stream_seq s, bool erase) {
     const auto known = model.messages.find(s);
     const std::string subject = known == model.messages.end() ? "a" : known->second.subject;
+    if (erase) fetch(s); // a leader has read it, so that a snapshot can keep a copy
     auto gone = pick(2) == 0 ? store->remove(s, subject, erase) : store->remove(s, erase);
     while (!gone && gone.error().code == errc::unavailable) {
       fetch(s);
@@ -277,9 +278,9 @@ private:
 
   void compare_state() {
     const store_state expected = model.state();
-    store_state got = store->state();
-    for (int i = 0; i < 100 && got.first_time != expected.first_time; ++i)
-      got = store->state(); // its record may not have been in memory
+    while (const auto first = store->untimed_first())
+      fetch(*first);
+    const store_state got = store->state();
     REQUIRE(got.messages == expected.messages);
     REQUIRE(got.bytes == expected.bytes);
     REQUIRE(value(got.first) == value(expected.first));

@@ -148,6 +148,23 @@ class DiskFaults(ConsumerCase):
         with self.failing("preadv2", errno.EOPNOTSUPP):
             self.assertEqual(b"".join(d.body for d in self.reader().pull(batch=60).take(60)), b"abc" * 20)
 
+    def test_the_time_of_a_first_message_that_is_not_in_memory(self) -> None:
+        self.stream()
+        for _ in range(12):
+            self.assertEqual(self.refusal("x" * 300_000), 0)
+        times = {seq: self.a.api("STREAM.MSG.GET.S", {"seq": seq})["message"]["time"] for seq in (4, 8)}
+        self.restart()
+        with self.failing("preadv2", errno.EOPNOTSUPP):
+            self.a.api("STREAM.PURGE.S", {"seq": 4})
+            self.assertEqual(self.state()["first_ts"], times[4])
+            self.a.api("STREAM.PURGE.S", {"seq": 8})
+            wait_until(lambda: self.a.api("STREAM.LIST")["streams"][0]["state"]["first_ts"] == times[8], "the time in the list")
+            with self.failing("preadv", errno.EIO):  # only one info waits for a bad sector
+                self.a.api("STREAM.PURGE.S", {"seq": 11})
+                self.assertEqual([self.state()["first_seq"] for _ in range(3)], [11] * 3)
+        self.node.wait_log("cannot read a message")
+        self.assertEqual(self.node.log().count("cannot read a message"), 1)
+
     def test_nothing_is_created_in_part(self) -> None:
         with self.failing("pwritev", errno.ENOSPC):
             self.assertIn("error", self.a.api("STREAM.CREATE.S", {"name": "S"}))

@@ -178,6 +178,14 @@ bool request_server::serve_lane(lane& from, const stream_core& core, std::uint64
   return true;
 }
 
+bool request_server::awaits_first_time(const stream_request& request) {
+  if (request.call != api_call::stream_info
+      || std::exchange(fetching_info_, request.number) == request.number)
+    return false;
+  const auto first = store_->untimed_first();
+  return first && std::exchange(fetched_first_, *first) != *first;
+}
+
 request_step request_server::serve_first(stream_core& core, consumer_set& consumers,
                                          std::int64_t now) {
   stream_request& request = serving_->requests.front();
@@ -193,6 +201,7 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
              core.store().totals().last);
       return {};
     }
+  if (awaits_first_time(request)) return {request_step::outcome::needs_read, fetched_first_};
   if (!is_consumer_call(request.call)) {
     consumers.set_purging(request.call == api_call::stream_purge);
     const request_step step = serve(request, core, setup_.facts, now, *this);

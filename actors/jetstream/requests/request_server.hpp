@@ -91,6 +91,9 @@ private:
   template <class F>
   bool serve_lane(lane& from, const stream_core& core, std::uint64_t up_to, F serve_one);
   bool is_held_up(const lane& one);
+  /// True if a STREAM.INFO has to wait for the time of message `fetched_first_`. Only once per
+  /// call, since the front may keep moving, and once per message, since it may be unreadable.
+  bool awaits_first_time(const stream_request& request);
   request_step serve_first(stream_core& core, consumer_set& consumers, std::int64_t now);
   request_step answer_redrive(stream_core& core, consumer_set& consumers, std::int64_t now);
   /// The response to STREAM.LEADER.STEPDOWN or CONSUMER.LEADER.STEPDOWN.
@@ -114,6 +117,8 @@ private:
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
   std::size_t redrives_ = 0; // among calls_
+  stream_seq fetched_first_{};
+  std::uint64_t fetching_info_ = 0; // the number of the last STREAM.INFO that had its chance
   std::shared_ptr<call_slices> slices_;
   call_slices::admission admitted_;
   // During serve_some().

@@ -189,7 +189,20 @@ stream_info stream_actor::describe() {
   if (const consumer_set* consumers = service_.consumers())
     setup_.facts.consumers = static_cast<std::int64_t>(consumers->public_count());
   else setup_.facts.consumers = role_->consumer_count();
+  fetch_first_time();
   return make_stream_info(*core_, setup_.facts, read_clock(core_->clock(), home()));
+}
+
+void stream_actor::fetch_first_time() {
+  if (fetches_first_time_ || !life_.is_sound()) return;
+  const auto first = core_->store().untimed_first();
+  if (!first) return;
+  const auto read = [fetch = core_->store().prefetch(*first)] { static_cast<void>(fetch()); };
+  fetches_first_time_ = turns_.elsewhere(*setup_.tools->readers, read, [this] {
+    fetches_first_time_ = false;
+    // The cache may have dropped the record by the next report.
+    if (life_.is_sound()) static_cast<void>(core_->store().untimed_first());
+  });
 }
 
 caf::typed_response_promise<stream_info_ptr> stream_actor::describe_once_known() {

@@ -68,6 +68,8 @@ private:
   void release_files();
 
   stream_info describe();
+  /// For the next report: lists and monitoring pages do not wait for the disk.
+  void fetch_first_time();
   caf::result<stream_snapshot_ptr> report(const report_stream& wanted);
   void advance_reports();
   caf::typed_response_promise<stream_info_ptr> describe_once_known();
@@ -124,6 +126,7 @@ private:
   std::optional<std::uint64_t> info_after_; // the unit that the infos wait for
   std::vector<std::pair<stream_report, caf::typed_response_promise<stream_snapshot_ptr>>> reports_;
   std::uint64_t report_turn_ = 0; // the last that has advanced one
+  bool fetches_first_time_ = false;
   std::optional<caf::typed_response_promise<order_done>> finishing_;
 };
 
