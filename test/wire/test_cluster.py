@@ -73,11 +73,11 @@ class Behaviour:
 
     def test_a_queue_group_gets_each_message_once(self) -> None:
         clients = self.trio()
-        for i, client in enumerate(clients):
+        for client in clients:
             client.send("SUB work group 3\r\n").fence()
             for other in clients:
                 if other is not client:
-                    self.reaches(other, client, f"member.{i}")
+                    self.reaches(other, client, self.fresh("member"))
         sent = 600
         for _ in range(sent):
             clients[0].send("PUB work 0\r\n\r\n")

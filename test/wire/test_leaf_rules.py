@@ -30,10 +30,10 @@ class LeafCluster(LeafCase):
         clients = [self.user(server, "link") for server in servers]
         for i, sender in enumerate(clients):
             for receiver in clients[:i] + clients[i + 1:]:
-                self.reaches(sender, receiver, f"routed.{id(receiver)}")
+                self.reaches(sender, receiver, self.fresh("routed"))
         for server in servers:
             change(server, "disabled: true", "disabled: false")
-            self.reaches(self.user(hub, "a") if login else self.client(hub), self.user(server, "link"), f"linked.{id(server)}")
+            self.reaches(self.user(hub, "a") if login else self.client(hub), self.user(server, "link"), self.fresh("linked"))
         return servers
 
     def received(self, sender: RawClient, subject: str, servers: list[Server], readers: list[RawClient]) -> list[int]:
@@ -46,7 +46,7 @@ class LeafCluster(LeafCase):
             clients = [self.user(server, name) for server in servers]
             for i, one in enumerate(clients):
                 for other in clients[:i] + clients[i + 1:]:
-                    self.reaches(one, other, f"flushed.{id(other)}")
+                    self.reaches(one, other, self.fresh("flushed"))
         return [len(reader.read_to_fence()) for reader in readers]
 
     def test_an_imported_service_is_called_once(self) -> None:
@@ -200,7 +200,7 @@ class Acks(LeafCase):
         north, south = self.joined(*servers)
 
         def left() -> list[int]:
-            self.reaches(north, south, "flushed")
+            self.reaches(north, south, self.fresh("flushed"))
             return [shop.api("STREAM.INFO.JOBS")["state"]["messages"] for shop in shops]
 
         for body in ("+TERM", "+ACK"):

@@ -30,7 +30,7 @@ class Case(ReloadOptionCase, LeafCase):
             setattr(cls, "test_" + change.split()[0].rstrip(":"), lambda self, change=change: self.check(change))
 
     def carries(self, sender: Server, receiver: Server) -> None:
-        self.reaches(self.client(sender), self.client(receiver), "across")
+        self.reaches(self.client(sender), self.client(receiver), self.fresh("across"))
 
 
 class FixedAddress:

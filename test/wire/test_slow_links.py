@@ -25,7 +25,7 @@ class OverLink(SlowReaderCase):
     def publisher(self, near: Server, far: Server) -> RawClient:
         """Its server knows all subscriptions that `far` has so far."""
         client = self.client(near, deadline=30)
-        self.reaches(client, self.client(far), "known")
+        self.reaches(client, self.client(far), self.fresh("known"))
         return client
 
     def spares(self, publisher: RawClient, healthy: RawClient) -> None:

@@ -9,6 +9,7 @@ from .client import RawClient
 from .route_peer import RoutePeer
 from .server import Server, wait_until
 
+_subjects = itertools.count(1)
 _names = itertools.count(1)
 
 
@@ -47,6 +48,11 @@ class ClusterCase(WireCase):
         self.addCleanup(peer.close)
         return peer
 
+    @staticmethod
+    def fresh(prefix: str) -> str:
+        """A subject for `reaches`. The old interest in a used one may let a first message pass, and end before the last."""
+        return f"{prefix}.{next(_subjects)}"
+
     def reaches(self, sender: RawClient, receiver: RawClient, subject: str) -> None:
         """Publishes until the other one gets it: the servers know each other and this subscription."""
         receiver.send(f"SUB {subject} reaches\r\n").fence()
@@ -67,5 +73,5 @@ class ClusterCase(WireCase):
         for i, sender in enumerate(clients):
             for j, receiver in enumerate(clients):
                 if i != j:
-                    self.reaches(sender, receiver, f"joined.{i}.{j}")
+                    self.reaches(sender, receiver, self.fresh("joined"))
         return clients

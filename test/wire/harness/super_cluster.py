@@ -34,14 +34,14 @@ class SuperCluster(GatewayCase):
     def subscriber(self, server: Server, subject: str, sender: RawClient, user: str = "a") -> RawClient:
         """A client whose subscription, with the sid 1, is known to the sender's server."""
         client = self.login(server, user).send(f"SUB {subject} 1\r\n")
-        self.reaches(sender, client, f"known.{id(client)}")
+        self.reaches(sender, client, self.fresh("known"))
         return client
 
     def count(self, sender: RawClient, subject: str, *receivers: RawClient) -> list[int]:
         """How many of 100 messages each receiver gets."""
         for receiver in receivers:
             receiver.send(f"SUB end.{subject} end\r\n")
-            self.reaches(sender, receiver, f"counted.{id(receiver)}")
+            self.reaches(sender, receiver, self.fresh("counted"))
         sender.send(pub(subject) * 100 + pub(f"end.{subject}"))
         return [len(list(iter(receiver.read_op, msg(f"end.{subject}", "end")))) for receiver in receivers]
 
