@@ -201,6 +201,8 @@ void topology_core::admit_accepted(link_id id, link_state& link, nanos now) {
 void topology_core::occupy(link_id id, link_state& link, remote_server& remote, bool confirmed,
                            nanos now) {
   const bool first = remote.slots.empty();
+  // The pool's slots sort before those of accounts.
+  const bool had_pool_route = !first && remote.slots.begin()->first.account.empty();
   if (first) remote.info = link.info;
   remote.slots[link.slot] = {id, confirmed, std::nullopt};
   link.routed = true;
@@ -210,7 +212,8 @@ void topology_core::occupy(link_id id, link_state& link, remote_server& remote, 
     link.answer_due = now + confirmed_within;
     port_.probe(id);
   }
-  if (first || !link.slot.account.empty()) spread_word(link);
+  // nats-server dials only the kind of route that it is told of: the pool, or one account's.
+  if (!had_pool_route || !link.slot.account.empty()) spread_word(link);
   if (!first) return;
   port_.peers_changed();
   for (const peer_info& cluster : gateways_)
@@ -260,6 +263,7 @@ void topology_core::spread_word(const link_state& link) {
   peer_info word = link.info;
   for (const auto& [id, other] : peers_.all()) {
     if (id == link.info.server_id || other.slots.empty()) continue;
+    if (!link.slot.account.empty() && !peers_.has_pool(other.info)) continue;
     const bool forced = link.dialed ? configured : dials_.is_configured(id);
     word.gossip = forced ? gossip_forced : link.dialed ? gossip_usual : gossip_disabled;
     port_.tell(other.slots.begin()->second.route, word);
@@ -273,7 +277,13 @@ void topology_core::remind(const remote_server& remote) {
     if (&other == &remote || other.slots.empty()) continue;
     peer_info word = other.info;
     word.gossip = gossip_forced;
-    port_.tell(remote.slots.begin()->second.route, word);
+    word.route_account.clear();
+    const link_id route = remote.slots.begin()->second.route;
+    port_.tell(route, word);
+    for (const auto& [slot, holder] : other.slots) {
+      word.route_account = slot.account;
+      if (!slot.account.empty() && peers_.has_pool(remote.info)) port_.tell(route, word);
+    }
   }
 }
 
@@ -365,10 +375,13 @@ void topology_core::forget(link_id id, nanos now) {
 void topology_core::vacate(const link_state& link, remote_server& remote, nanos now) {
   const auto place = remote.slots.find(link.slot);
   const std::optional<link_id> next = place->second.waiting;
+  // A peer that does not pin this account refuses its route again and again.
+  const bool was_refused =
+      !link.slot.account.empty() && !place->second.confirmed && place != remote.slots.begin();
   remote.slots.erase(place);
   if (next) occupy(*next, links_.at(*next), remote, true, now);
   if (!remote.slots.empty()) {
-    remind(remote);
+    if (!was_refused) remind(remote);
   } else {
     peers_.remove(link.info.server_id);
     port_.peers_changed();

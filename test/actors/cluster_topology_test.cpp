@@ -40,7 +40,8 @@ public:
   }
   void probe(link_id link) override { note("probe", link); }
   void tell(link_id link, const peer_info& other) override {
-    note("tell of " + other.server_id + " " + std::to_string(other.gossip), link);
+    const std::string route = other.server_id + other.route_account;
+    note("tell of " + route + " " + std::to_string(other.gossip), link);
   }
   void rename_cluster(std::string_view name) override {
     did.push_back("cluster is " + std::string(name));
@@ -285,6 +286,26 @@ TEST_CASE("topology: servers that others tell of are dialed, known ones are not"
     m.core.on_news(a, word, m.now);
     CHECK(m.at(2h).empty());
   }
+}
+
+TEST_CASE("topology: a server's pool is made known also after its pinned route", "[cluster]") {
+  topology_settings settings = server_m(3);
+  settings.accounts = {"$SYS"};
+  recorded_topology m(settings);
+  m.arrive(with_pool(peer_named("A"), 3));
+  const link_id second_of_a = m.arrive(with_pool(peer_named("A"), 3, 1));
+  m.arrive(peer_named("Old"));
+  m.events();
+  peer_info pinned = with_pool(peer_named("B"), 3);
+  pinned.route_account = "$SYS";
+  m.arrive(pinned);
+  CHECK(m.events() == lines{"admit $SYS0 #4", "tell of B$SYS 1 #1"});
+  m.arrive(with_pool(peer_named("B"), 3));
+  CHECK(m.events() == lines{"admit 0 #5", "tell of B 1 #1", "tell of B 1 #3"});
+  m.arrive(with_pool(peer_named("B"), 3, 1));
+  CHECK(m.events() == lines{"admit 1 #6"});
+  m.core.on_closed(second_of_a, m.now);
+  CHECK(m.events() == lines{"tell of B 2 #1", "tell of B$SYS 2 #1", "tell of Old 2 #1"});
 }
 
 TEST_CASE("topology: a new server is made known to the others", "[cluster]") {
