@@ -63,6 +63,7 @@ void dial_plan::learn(std::string_view address, const peer_info& info, nanos now
       if (target.configured) return;
       target.server_id = info.server_id;
       target.to.address = address;
+      if (info.gossip == gossip_forced) target.gossip = gossip_forced;
       target.given_up = patience(target, now);
       if (!target.link) target.next = now;
       return;

@@ -21,6 +21,11 @@ constexpr nanos confirmed_within = 10s;
 constexpr nanos answered_within = 5s;
 constexpr nanos longest_jitter = 100ms;
 
+/// The pool's slots sort before those of accounts.
+bool has_pool_route(const remote_server& remote) {
+  return !remote.slots.empty() && remote.slots.begin()->first.account.empty();
+}
+
 } // namespace
 
 topology_core::topology_core(topology_port& port, topology_settings settings)
@@ -157,8 +162,10 @@ void topology_core::settle(dial_target& target, bool again, nanos now) {
 
 void topology_core::admit_dialed(link_id id, link_state& link, nanos now) {
   dial_target* const target = dials_.dialed_by(id);
-  if (target != nullptr)
+  if (target != nullptr) {
     dials_.note_answer(*target, link.info.server_id, is_answered_by_another(*target, link.info));
+    link.gossip = target->gossip;
+  }
   if (const int32_t index = link.info.route_pool_index; index != 0) {
     return end(id, closed_reason::protocol_violation,
                "Route pool index should not be set but is set to " + std::to_string(index), now);
@@ -201,8 +208,7 @@ void topology_core::admit_accepted(link_id id, link_state& link, nanos now) {
 void topology_core::occupy(link_id id, link_state& link, remote_server& remote, bool confirmed,
                            nanos now) {
   const bool first = remote.slots.empty();
-  // The pool's slots sort before those of accounts.
-  const bool had_pool_route = !first && remote.slots.begin()->first.account.empty();
+  const bool had_pool_route = has_pool_route(remote);
   if (first) remote.info = link.info;
   remote.slots[link.slot] = {id, confirmed, std::nullopt};
   link.routed = true;
@@ -297,7 +303,10 @@ bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
   }
   if (info.server_id != it->second.info.server_id) {
     const std::optional<route_url> where = read_route_url(info.ip);
-    if (!where || peers_.find(info.server_id) != nullptr) return false;
+    if (!where) return false;
+    // A nats-server that has dialed a pinned route does not go on to dial the pool.
+    const remote_server* const known = peers_.find(info.server_id);
+    if (known != nullptr && (has_pool_route(*known) || known->info.lame_duck)) return false;
     dials_.suspect(
         where->address,
         [&](const dial_target& target) { return is_answered_by_another(target, info); }, now);
@@ -407,7 +416,6 @@ void topology_core::on_deadline(nanos now) {
     }
     const link_id id = accept();
     links_.at(id).dialed = true;
-    links_.at(id).gossip = target->gossip;
     target->link = id;
     port_.dial(id, target->to);
   }

@@ -308,6 +308,60 @@ TEST_CASE("topology: a server's pool is made known also after its pinned route",
   CHECK(m.events() == lines{"tell of B 2 #1", "tell of B$SYS 2 #1", "tell of Old 2 #1"});
 }
 
+TEST_CASE("topology: gossip brings the pool to a server that has only a pinned route",
+          "[cluster]") {
+  topology_settings settings = server_m(3);
+  settings.accounts = {"$SYS"};
+  recorded_topology m(settings);
+  const link_id a = m.arrive(with_pool(peer_named("A"), 3));
+  peer_info b = with_pool(peer_named("B"), 3);
+  b.ip = "nats-route://b:6222/";
+  peer_info pinned = b;
+  pinned.route_account = "$SYS";
+  const link_id pinned_route = m.arrive(pinned);
+  lines expected;
+  SECTION("by a dial") { expected = {"dial b:6222 #3"}; }
+  SECTION("unless that server has begun to fill it") { m.arrive(b); }
+  SECTION("unless that server is leaving") {
+    pinned.lame_duck = true;
+    m.core.on_news(pinned_route, pinned, m.now);
+  }
+  m.events();
+  m.core.on_news(a, b, m.now);
+  CHECK(m.at(0s) == expected);
+}
+
+TEST_CASE("topology: a reminder is passed on also if the dial has begun", "[cluster]") {
+  recorded_topology m(server_m());
+  const link_id a = m.arrive(peer_named("A"));
+  peer_info word = peer_named("B");
+  word.ip = "nats-route://b:6222/";
+  word.gossip = gossip_disabled;
+  m.core.on_news(a, word, m.now);
+  m.at(0s);
+  word.gossip = gossip_forced;
+  m.core.on_news(a, word, m.now);
+  m.core.on_introduction(link_id{2}, peer_named("B"), "b", m.now);
+  CHECK(m.events() == lines{"admit 0 #2", "probe #2", "tell of B 0 #1"});
+}
+
+TEST_CASE("topology: a lost pinned route causes a reminder, a refused one does not", "[cluster]") {
+  topology_settings settings = server_m_dialing("a:6222", 1);
+  settings.accounts = {"$SYS"};
+  recorded_topology m(settings);
+  const peer_info a = with_pool(peer_named("A"), 1);
+  m.arrive(a);
+  m.arrive(with_pool(peer_named("B"), 1));
+  m.core.start(m.now);
+  m.at(0s);
+  m.core.on_introduction(link_id{3}, a, "a", m.now);
+  REQUIRE(m.events().at(0) == "admit $SYS0 #3");
+  const bool was_confirmed = GENERATE(false, true);
+  if (was_confirmed) m.core.on_pong(link_id{3}, m.now);
+  m.core.on_closed(link_id{3}, m.now);
+  CHECK(m.events() == (was_confirmed ? lines{"tell of B 2 #1"} : lines{}));
+}
+
 TEST_CASE("topology: a new server is made known to the others", "[cluster]") {
   recorded_topology m(server_m());
   m.arrive(peer_named("A"));
