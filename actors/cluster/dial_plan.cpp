@@ -166,9 +166,8 @@ void dial_plan::lost(std::string_view server_id, nanos jitter, nanos now) {
   for (dial_target& target : targets_) {
     if (!target.shared && target.server_id != server_id) continue;
     target.fruitless = 0;
-    if (target.link || target.next != nanos::max()) continue;
-    target.next = now + redial_delay + jitter;
     target.given_up = patience(target, now);
+    if (!target.link && target.next == nanos::max()) target.next = now + redial_delay + jitter;
   }
 }
 

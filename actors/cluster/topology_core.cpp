@@ -26,6 +26,15 @@ bool has_pool_route(const remote_server& remote) {
   return !remote.slots.empty() && remote.slots.begin()->first.account.empty();
 }
 
+/// Gossip names a pinned account, or none for the pool. A nats-server that has dialed one kind of
+/// route does not go on to dial the others.
+bool lacks_route(const peer_table& peers, const remote_server& remote, const std::string& account) {
+  if (remote.info.lame_duck) return false;
+  if (account.empty()) return !has_pool_route(remote);
+  const route_slot slot{account, 0};
+  return !remote.slots.contains(slot) && peers.refusal(slot, remote.info).empty();
+}
+
 } // namespace
 
 topology_core::topology_core(topology_port& port, topology_settings settings)
@@ -304,9 +313,8 @@ bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
   if (info.server_id != it->second.info.server_id) {
     const std::optional<route_url> where = read_route_url(info.ip);
     if (!where) return false;
-    // A nats-server that has dialed a pinned route does not go on to dial the pool.
     const remote_server* const known = peers_.find(info.server_id);
-    if (known != nullptr && (has_pool_route(*known) || known->info.lame_duck)) return false;
+    if (known != nullptr && !lacks_route(peers_, *known, info.route_account)) return false;
     dials_.suspect(
         where->address,
         [&](const dial_target& target) { return is_answered_by_another(target, info); }, now);

@@ -331,6 +331,46 @@ TEST_CASE("topology: gossip brings the pool to a server that has only a pinned r
   CHECK(m.at(0s) == expected);
 }
 
+TEST_CASE("topology: gossip brings a pinned route to a server that has only its pool",
+          "[cluster]") {
+  topology_settings settings = server_m(1);
+  settings.accounts = {"$SYS", "ORDERS"};
+  recorded_topology m(settings);
+  const link_id a = m.arrive(with_pool(peer_named("A"), 1));
+  peer_info b = with_pool(peer_named("B"), 1);
+  b.ip = "nats-route://b:6222/";
+  m.arrive(b);
+  b.route_account = "$SYS";
+  m.arrive(b);
+  m.events();
+  const auto hear_of = [&](const char* account) {
+    b.route_account = account;
+    m.core.on_news(a, b, m.now);
+    return m.at(0s);
+  };
+  CHECK(hear_of("").empty());
+  CHECK(hear_of("$SYS").empty());
+  CHECK(hear_of("not pinned here").empty());
+  CHECK(hear_of("ORDERS") == lines{"dial b:6222 #4"});
+  m.core.on_introduction(link_id{4}, with_pool(peer_named("B"), 1), "b", m.now);
+  CHECK(m.events() == lines{"admit ORDERS0 #4", "probe #4"});
+}
+
+TEST_CASE("topology: a learned server that dies while its pool fills is given up", "[cluster]") {
+  recorded_topology m(server_m(3));
+  peer_info b = with_pool(peer_named("B"), 3);
+  b.ip = "nats-route://b:6222/";
+  m.core.on_news(m.arrive(peer_named("A")), b, m.now);
+  m.at(0s);
+  m.core.on_introduction(link_id{2}, b, "b", m.now);
+  m.core.on_pong(link_id{2}, m.now);
+  m.core.on_closed(link_id{2}, m.now);
+  m.events();
+  CHECK(m.at(59min) == lines{"dial b:6222 #3"});
+  m.core.on_closed(link_id{3}, m.now);
+  CHECK(m.at(1h).empty());
+}
+
 TEST_CASE("topology: a reminder is passed on also if the dial has begun", "[cluster]") {
   recorded_topology m(server_m());
   const link_id a = m.arrive(peer_named("A"));
