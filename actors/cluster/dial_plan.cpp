@@ -16,6 +16,8 @@ constexpr nanos search_delay = 50ms;
 constexpr int64_t most_answers_from_self = 8;
 constexpr int64_t most_fruitless = 16;
 
+bool is_idle(const dial_target& target) { return !target.link && target.next == nanos::max(); }
+
 } // namespace
 
 dial_plan::dial_plan(const topology_settings& settings) : settings_(settings) {
@@ -103,6 +105,11 @@ bool dial_plan::is_configured(std::string_view server_id) const {
       targets_, [&](const dial_target& t) { return t.configured && t.server_id == server_id; });
 }
 
+bool dial_plan::is_dialing(std::string_view server_id) const {
+  return std::ranges::any_of(
+      targets_, [&](const dial_target& t) { return t.server_id == server_id && !is_idle(t); });
+}
+
 nanos dial_plan::deadline() const {
   nanos first = nanos::max();
   for (const dial_target& target : targets_)
@@ -166,8 +173,8 @@ void dial_plan::lost(std::string_view server_id, nanos jitter, nanos now) {
   for (dial_target& target : targets_) {
     if (!target.shared && target.server_id != server_id) continue;
     target.fruitless = 0;
-    target.given_up = patience(target, now);
-    if (!target.link && target.next == nanos::max()) target.next = now + redial_delay + jitter;
+    if (is_idle(target) || target.server_id == server_id) target.given_up = patience(target, now);
+    if (is_idle(target)) target.next = now + redial_delay + jitter;
   }
 }
 

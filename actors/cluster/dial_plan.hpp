@@ -51,6 +51,8 @@ public:
   /// Which try in a row this is, and whether there was a route to the server once.
   std::pair<int64_t, bool> attempt_of(link_id link) const;
   bool is_configured(std::string_view server_id) const;
+  /// Whether a dial to the server is under way or planned.
+  bool is_dialing(std::string_view server_id) const;
   nanos deadline() const;
 
   /// `server_id` has answered. `predecessor_runs`: the server that answered before is still there.

@@ -24,6 +24,8 @@ struct remote_server {
   peer_info info; // as it first introduced itself, with the address where others reach it
   std::map<route_slot, slot_holder> slots;
   size_t turn = 0; // which of the places without a route is tried next
+  /// If that server dialed first: when this one dials the routes that are still missing.
+  nanos routes_due = nanos::max();
 };
 
 class peer_table {

@@ -20,6 +20,8 @@ using namespace std::chrono_literals;
 constexpr nanos confirmed_within = 10s;
 constexpr nanos answered_within = 5s;
 constexpr nanos longest_jitter = 100ms;
+/// A seed does not gossip a route that it has redialed itself, so a peer may never dial that kind.
+constexpr nanos complete_within = 3s;
 
 /// The pool's slots sort before those of accounts.
 bool has_pool_route(const remote_server& remote) {
@@ -29,7 +31,6 @@ bool has_pool_route(const remote_server& remote) {
 /// Gossip names a pinned account, or none for the pool. A nats-server that has dialed one kind of
 /// route does not go on to dial the others.
 bool lacks_route(const peer_table& peers, const remote_server& remote, const std::string& account) {
-  if (remote.info.lame_duck) return false;
   if (account.empty()) return !has_pool_route(remote);
   const route_slot slot{account, 0};
   return !remote.slots.contains(slot) && peers.refusal(slot, remote.info).empty();
@@ -230,6 +231,7 @@ void topology_core::occupy(link_id id, link_state& link, remote_server& remote, 
   // nats-server dials only the kind of route that it is told of: the pool, or one account's.
   if (!had_pool_route || !link.slot.account.empty()) spread_word(link);
   if (!first) return;
+  if (!link.dialed && peers_.vacant(remote)) remote.routes_due = now + complete_within;
   port_.peers_changed();
   for (const peer_info& cluster : gateways_)
     port_.tell(id, cluster);
@@ -302,6 +304,19 @@ void topology_core::remind(const remote_server& remote) {
   }
 }
 
+/// Dials to a connected server keep their pace: it may refuse a pinned route each time, and each
+/// try causes gossip.
+void topology_core::seek(const peer_info& server, nanos now) {
+  const std::optional<route_url> where = read_route_url(server.ip);
+  if (!where) return;
+  const remote_server* const known = peers_.find(server.server_id);
+  if (known != nullptr && (known->info.lame_duck || dials_.is_dialing(server.server_id))) return;
+  dials_.suspect(
+      where->address,
+      [&](const dial_target& target) { return is_answered_by_another(target, server); }, now);
+  dials_.learn(where->address, server, now);
+}
+
 bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
   const auto it = links_.find(id);
   if (it == links_.end() || !it->second.routed || info.server_id == settings_.self.server_id)
@@ -311,14 +326,8 @@ bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
     return false;
   }
   if (info.server_id != it->second.info.server_id) {
-    const std::optional<route_url> where = read_route_url(info.ip);
-    if (!where) return false;
     const remote_server* const known = peers_.find(info.server_id);
-    if (known != nullptr && !lacks_route(peers_, *known, info.route_account)) return false;
-    dials_.suspect(
-        where->address,
-        [&](const dial_target& target) { return is_answered_by_another(target, info); }, now);
-    dials_.learn(where->address, info, now);
+    if (known == nullptr || lacks_route(peers_, *known, info.route_account)) seek(info, now);
     return false;
   }
   remote_server* const remote = peers_.find(info.server_id);
@@ -412,10 +421,17 @@ nanos topology_core::deadline() const {
   nanos first = dials_.deadline();
   for (const auto& [id, link] : links_)
     first = std::min(first, link.answer_due);
+  for (const auto& [id, remote] : peers_.all())
+    first = std::min(first, remote.routes_due);
   return first;
 }
 
 void topology_core::on_deadline(nanos now) {
+  for (auto& [id, remote] : peers_.all()) {
+    if (remote.routes_due > now) continue;
+    remote.routes_due = nanos::max();
+    if (peers_.vacant(remote)) seek(remote.info, now);
+  }
   while (dial_target* const target = dials_.due(now)) {
     const remote_server* const remote = peers_.find(target->server_id);
     if (!target->shared && remote != nullptr && !peers_.vacant(*remote)) {

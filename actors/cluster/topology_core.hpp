@@ -95,6 +95,7 @@ private:
   void admit_accepted(link_id id, link_state& link, nanos now);
   void occupy(link_id id, link_state& link, remote_server& remote, bool confirmed, nanos now);
   void spread_word(const link_state& link);
+  void seek(const peer_info& server, nanos now);
   void remind(const remote_server& remote);
   void end(link_id id, closed_reason why, std::string_view err, nanos now);
   void forget(link_id id, nanos now);

@@ -354,6 +354,24 @@ TEST_CASE("topology: gossip brings a pinned route to a server that has only its 
   CHECK(hear_of("ORDERS") == lines{"dial b:6222 #4"});
   m.core.on_introduction(link_id{4}, with_pool(peer_named("B"), 1), "b", m.now);
   CHECK(m.events() == lines{"admit ORDERS0 #4", "probe #4"});
+  m.core.on_closed(link_id{4}, m.now);
+  CHECK(hear_of("ORDERS").empty()); // gossip does not hasten the try after a refusal
+  CHECK(m.at(1s) == lines{"dial b:6222 #5"});
+}
+
+TEST_CASE("topology: routes that a peer leaves out are dialed without gossip", "[cluster]") {
+  topology_settings settings = server_m(1);
+  settings.accounts = {"$SYS"};
+  recorded_topology m(settings);
+  peer_info a = with_pool(peer_named("A"), 1);
+  m.arrive(a);
+  a.route_account = "$SYS";
+  const bool is_complete = GENERATE(false, true);
+  if (is_complete) m.arrive(a);
+  m.events();
+  CHECK(m.core.deadline() == 3s);
+  CHECK(m.at(3s) == (is_complete ? lines{} : lines{"dial 10.0.0.1:6222 #2"}));
+  CHECK(m.core.deadline() == nanos::max());
 }
 
 TEST_CASE("topology: a learned server that dies while its pool fills is given up", "[cluster]") {
