@@ -58,13 +58,15 @@ nanos dial_plan::patience(const dial_target& target, nanos now) const {
   return target.configured || settings_.connect_retries > 0 ? nanos::max() : now + learned_for;
 }
 
-void dial_plan::learn(std::string_view address, const peer_info& info, nanos now) {
+void dial_plan::learn(std::string_view address, const peer_info& info, bool is_connected,
+                      nanos now) {
   size_t learned = 0;
   for (dial_target& target : targets_) {
     if (target.to.address == address || target.server_id == info.server_id) {
       if (target.configured) return;
       target.server_id = info.server_id;
       target.to.address = address;
+      target.only_completes = target.only_completes && is_connected;
       if (info.gossip == gossip_forced) target.gossip = gossip_forced;
       target.given_up = patience(target, now);
       if (!target.link) target.next = now;
@@ -76,6 +78,7 @@ void dial_plan::learn(std::string_view address, const peer_info& info, nanos now
   dial_target target{.to = {std::string{address}, {}, {}}, .server_id = info.server_id, .link = {}};
   if (info.auth_required) target.to.user = settings_.user, target.to.pass = settings_.pass;
   target.gossip = info.gossip;
+  target.only_completes = is_connected;
   target.next = now;
   target.delay = redial_delay;
   target.given_up = patience(target, now);

@@ -33,6 +33,7 @@ struct dial_target {
   bool shared = false;           // two running servers have answered there
   int64_t repeats = 0;           // answers in a row from `server_id`
   int64_t fruitless = 0;         // dials in a row that found no vacant place
+  bool only_completes = false;   // adds routes to a connected server, and never reconnects it
 };
 
 class dial_plan {
@@ -43,7 +44,7 @@ public:
   /// The settings name other routes now: dials the new ones and returns those that are gone.
   std::vector<dial_target> configure(nanos now);
   /// A peer told of a server. Does nothing if its address is configured or too many are known.
-  void learn(std::string_view address, const peer_info& info, nanos now);
+  void learn(std::string_view address, const peer_info& info, bool is_connected, nanos now);
 
   /// The next one whose time has come, nullptr: none.
   dial_target* due(nanos now);

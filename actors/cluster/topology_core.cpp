@@ -22,6 +22,7 @@ constexpr nanos answered_within = 5s;
 constexpr nanos longest_jitter = 100ms;
 /// A seed does not gossip a route that it has redialed itself, so a peer may never dial that kind.
 constexpr nanos complete_within = 3s;
+constexpr int64_t most_tries_to_complete = 8;
 
 /// The pool's slots sort before those of accounts.
 bool has_pool_route(const remote_server& remote) {
@@ -34,6 +35,13 @@ bool lacks_route(const peer_table& peers, const remote_server& remote, const std
   if (account.empty()) return !has_pool_route(remote);
   const route_slot slot{account, 0};
   return !remote.slots.contains(slot) && peers.refusal(slot, remote.info).empty();
+}
+
+/// `turn` counts the peer's refusals, also those of an earlier target.
+bool is_futile(const dial_target& target, const remote_server* remote) {
+  return target.only_completes
+         && (remote == nullptr || target.failures >= most_tries_to_complete
+             || std::cmp_greater_equal(remote->turn, most_tries_to_complete));
 }
 
 } // namespace
@@ -173,6 +181,8 @@ void topology_core::settle(dial_target& target, bool again, nanos now) {
 void topology_core::admit_dialed(link_id id, link_state& link, nanos now) {
   dial_target* const target = dials_.dialed_by(id);
   if (target != nullptr) {
+    if (is_futile(*target, peers_.find(target->server_id)))
+      return end(id, closed_reason::route_removed, {}, now);
     dials_.note_answer(*target, link.info.server_id, is_answered_by_another(*target, link.info));
     link.gossip = target->gossip;
   }
@@ -314,7 +324,7 @@ void topology_core::seek(const peer_info& server, nanos now) {
   dials_.suspect(
       where->address,
       [&](const dial_target& target) { return is_answered_by_another(target, server); }, now);
-  dials_.learn(where->address, server, now);
+  dials_.learn(where->address, server, known != nullptr, now);
 }
 
 bool topology_core::on_news(link_id id, const peer_info& info, nanos now) {
@@ -434,6 +444,10 @@ void topology_core::on_deadline(nanos now) {
   }
   while (dial_target* const target = dials_.due(now)) {
     const remote_server* const remote = peers_.find(target->server_id);
+    if (is_futile(*target, remote)) {
+      dials_.drop(*target);
+      continue;
+    }
     if (!target->shared && remote != nullptr && !peers_.vacant(*remote)) {
       dials_.settle(*target, false, now);
       continue;

@@ -336,7 +336,7 @@ TEST_CASE("topology: gossip brings a pinned route to a server that has only its 
   topology_settings settings = server_m(1);
   settings.accounts = {"$SYS", "ORDERS"};
   recorded_topology m(settings);
-  const link_id a = m.arrive(with_pool(peer_named("A"), 1));
+  const link_id a = m.arrive(peer_named("A"));
   peer_info b = with_pool(peer_named("B"), 1);
   b.ip = "nats-route://b:6222/";
   m.arrive(b);
@@ -346,7 +346,7 @@ TEST_CASE("topology: gossip brings a pinned route to a server that has only its 
   const auto hear_of = [&](const char* account) {
     b.route_account = account;
     m.core.on_news(a, b, m.now);
-    return m.at(0s);
+    return m.at(m.now);
   };
   CHECK(hear_of("").empty());
   CHECK(hear_of("$SYS").empty());
@@ -356,7 +356,14 @@ TEST_CASE("topology: gossip brings a pinned route to a server that has only its 
   CHECK(m.events() == lines{"admit ORDERS0 #4", "probe #4"});
   m.core.on_closed(link_id{4}, m.now);
   CHECK(hear_of("ORDERS").empty()); // gossip does not hasten the try after a refusal
-  CHECK(m.at(1s) == lines{"dial b:6222 #5"});
+  for (uint64_t link = 5; link < 12; ++link) {
+    REQUIRE(m.at(m.now + 1s) == lines{"dial b:6222 #" + std::to_string(link)});
+    m.core.on_introduction(link_id{link}, with_pool(peer_named("B"), 1), "b", m.now);
+    m.core.on_closed(link_id{link}, m.now);
+    m.events();
+  }
+  CHECK(m.at(1min).empty());
+  CHECK(hear_of("ORDERS").empty()); // nor does it renew the eight tries
 }
 
 TEST_CASE("topology: routes that a peer leaves out are dialed without gossip", "[cluster]") {
@@ -372,6 +379,35 @@ TEST_CASE("topology: routes that a peer leaves out are dialed without gossip", "
   CHECK(m.core.deadline() == 3s);
   CHECK(m.at(3s) == (is_complete ? lines{} : lines{"dial 10.0.0.1:6222 #2"}));
   CHECK(m.core.deadline() == nanos::max());
+}
+
+TEST_CASE("topology: dials for a peer's missing routes end", "[cluster]") {
+  recorded_topology m(server_m(2));
+  const peer_info a = with_pool(peer_named("A"), 2);
+  const link_id first = m.arrive(a);
+  m.events();
+  SECTION("when the peer closes its routes") {
+    REQUIRE(m.at(3s) == lines{"dial 10.0.0.1:6222 #2"});
+    m.core.on_introduction(link_id{2}, a, "10.0.0.1", m.now);
+    m.core.on_pong(link_id{2}, m.now);
+    m.core.on_closed(first, m.now);
+    m.core.on_closed(link_id{2}, m.now);
+    m.events();
+  }
+  SECTION("also in the middle of a dial") {
+    m.at(3s);
+    m.core.on_closed(first, m.now);
+    m.core.on_introduction(link_id{2}, a, "10.0.0.1", m.now);
+    CHECK(m.events() == lines{"close Route Removed #2"});
+  }
+  SECTION("after eight failures") {
+    for (uint64_t link = 2; link < 10; ++link) {
+      REQUIRE(m.at(m.core.deadline()) == lines{"dial 10.0.0.1:6222 #" + std::to_string(link)});
+      m.core.on_closed(link_id{link}, m.now);
+    }
+  }
+  CHECK(m.at(1min).empty());
+  CHECK(m.core.dials().targets().empty());
 }
 
 TEST_CASE("topology: a learned server that dies while its pool fills is given up", "[cluster]") {
