@@ -17,6 +17,12 @@ remote_server& peer_table::add(const peer_info& info) {
   return it->second;
 }
 
+void peer_table::remove(std::string_view server_id) {
+  for (auto& [id, remote] : remotes_)
+    std::erase_if(remote.untold, [&](const auto& word) { return word.first.first == server_id; });
+  remotes_.erase(remotes_.find(server_id));
+}
+
 bool peer_table::has_pool(const peer_info& other) const {
   return settings_.self.route_pool_size > 0 && other.route_pool_size > 0;
 }

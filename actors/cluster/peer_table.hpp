@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "actors/cluster/topology.hpp"
@@ -26,6 +27,8 @@ struct remote_server {
   size_t turn = 0; // which of the places without a route is tried next
   /// If that server dialed first: when this one dials the routes that are still missing.
   nanos routes_due = nanos::max();
+  /// Pinned routes that it has yet to hear of: the gossip mark, by server id and account.
+  std::map<std::pair<std::string, std::string>, uint8_t> untold;
 };
 
 class peer_table {
@@ -34,7 +37,7 @@ public:
 
   remote_server* find(std::string_view server_id);
   remote_server& add(const peer_info& info);
-  void remove(std::string_view server_id) { remotes_.erase(remotes_.find(server_id)); }
+  void remove(std::string_view server_id);
   std::map<std::string, remote_server, std::less<>>& all() { return remotes_; }
   const std::map<std::string, remote_server, std::less<>>& all() const { return remotes_; }
 

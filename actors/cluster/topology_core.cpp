@@ -29,6 +29,11 @@ bool has_pool_route(const remote_server& remote) {
   return !remote.slots.empty() && remote.slots.begin()->first.account.empty();
 }
 
+bool is_known_to_pin(const remote_server& remote, const std::string& account) {
+  const auto place = remote.slots.find({account, 0});
+  return place != remote.slots.end() && place->second.confirmed;
+}
+
 /// Gossip names a pinned account, or none for the pool. A nats-server that has dialed one kind of
 /// route does not go on to dial the others.
 bool lacks_route(const peer_table& peers, const remote_server& remote, const std::string& account) {
@@ -240,6 +245,7 @@ void topology_core::occupy(link_id id, link_state& link, remote_server& remote, 
   }
   // nats-server dials only the kind of route that it is told of: the pool, or one account's.
   if (!had_pool_route || !link.slot.account.empty()) spread_word(link);
+  if (!link.slot.account.empty()) tell_of_pinned_routes();
   if (!first) return;
   if (!link.dialed && peers_.vacant(remote)) remote.routes_due = now + complete_within;
   port_.peers_changed();
@@ -288,29 +294,57 @@ void topology_core::spread_word(const link_state& link) {
   if (learned && link.gossip != gossip_forced) return;
   if (link.info.gossip == gossip_disabled) return;
   peer_info word = link.info;
-  for (const auto& [id, other] : peers_.all()) {
+  for (auto& [id, other] : peers_.all()) {
     if (id == link.info.server_id || other.slots.empty()) continue;
-    if (!link.slot.account.empty() && !peers_.has_pool(other.info)) continue;
     const bool forced = link.dialed ? configured : dials_.is_configured(id);
     word.gossip = forced ? gossip_forced : link.dialed ? gossip_usual : gossip_disabled;
-    port_.tell(other.slots.begin()->second.route, word);
+    gossip_to(other, word);
   }
 }
 
 /// A lost route may have lost gossip with it, so `remote` hears of the other servers again. It may
 /// also know servers that are new to the others, and passes the word on to them.
-void topology_core::remind(const remote_server& remote) {
+void topology_core::remind(remote_server& remote) {
   for (const auto& [id, other] : peers_.all()) {
     if (&other == &remote || other.slots.empty()) continue;
     peer_info word = other.info;
     word.gossip = gossip_forced;
     word.route_account.clear();
-    const link_id route = remote.slots.begin()->second.route;
-    port_.tell(route, word);
+    gossip_to(remote, word);
     for (const auto& [slot, holder] : other.slots) {
       word.route_account = slot.account;
-      if (!slot.account.empty() && peers_.has_pool(remote.info)) port_.tell(route, word);
+      if (!slot.account.empty()) gossip_to(remote, word);
     }
+  }
+}
+
+/// A nats-server redials a refused pinned route without a pause, even one that it refuses itself.
+/// So word of such a route waits until both of its ends have shown that they pin the account.
+void topology_core::gossip_to(remote_server& remote, const peer_info& word) {
+  if (word.route_account.empty() || do_both_pin(remote, word.server_id, word.route_account))
+    return port_.tell(remote.slots.begin()->second.route, word);
+  if (!peers_.has_pool(remote.info)) return;
+  uint8_t& mark = remote.untold[{word.server_id, word.route_account}];
+  if (mark != gossip_forced) mark = word.gossip;
+}
+
+bool topology_core::do_both_pin(const remote_server& remote, std::string_view other_id,
+                                const std::string& account) {
+  const remote_server* const other = peers_.find(other_id);
+  return other != nullptr && is_known_to_pin(*other, account) && is_known_to_pin(remote, account);
+}
+
+void topology_core::tell_of_pinned_routes() {
+  for (auto& entry : peers_.all()) {
+    remote_server& remote = entry.second;
+    std::erase_if(remote.untold, [&](const auto& untold) {
+      const auto& [other_id, account] = untold.first;
+      if (!do_both_pin(remote, other_id, account)) return false;
+      peer_info word = links_.at(peers_.find(other_id)->slots.at({account, 0}).route).info;
+      word.gossip = untold.second;
+      port_.tell(remote.slots.begin()->second.route, word);
+      return true;
+    });
   }
 }
 
@@ -378,6 +412,7 @@ void topology_core::on_pong(link_id id, nanos now) {
   if (holder.waiting)
     end(*std::exchange(holder.waiting, std::nullopt), closed_reason::duplicate_route, {}, now);
   if (std::exchange(holder.confirmed, true)) return;
+  if (!it->second.slot.account.empty()) tell_of_pinned_routes();
   if (dial_target* const target = dials_.dialed_by(id)) {
     target->reached = true;
     target->fruitless = 0;

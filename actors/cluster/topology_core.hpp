@@ -96,7 +96,11 @@ private:
   void occupy(link_id id, link_state& link, remote_server& remote, bool confirmed, nanos now);
   void spread_word(const link_state& link);
   void seek(const peer_info& server, nanos now);
-  void remind(const remote_server& remote);
+  void remind(remote_server& remote);
+  void gossip_to(remote_server& remote, const peer_info& word);
+  bool do_both_pin(const remote_server& remote, std::string_view other_id,
+                   const std::string& account);
+  void tell_of_pinned_routes();
   void end(link_id id, closed_reason why, std::string_view err, nanos now);
   void forget(link_id id, nanos now);
   void vacate(const link_state& link, remote_server& remote, nanos now);

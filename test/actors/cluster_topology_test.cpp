@@ -299,11 +299,14 @@ TEST_CASE("topology: a server's pool is made known also after its pinned route",
   peer_info pinned = with_pool(peer_named("B"), 3);
   pinned.route_account = "$SYS";
   m.arrive(pinned);
-  CHECK(m.events() == lines{"admit $SYS0 #4", "tell of B$SYS 1 #1"});
+  CHECK(m.events() == lines{"admit $SYS0 #4"});
   m.arrive(with_pool(peer_named("B"), 3));
   CHECK(m.events() == lines{"admit 0 #5", "tell of B 1 #1", "tell of B 1 #3"});
   m.arrive(with_pool(peer_named("B"), 3, 1));
   CHECK(m.events() == lines{"admit 1 #6"});
+  pinned.server_id = "A";
+  m.arrive(pinned);
+  CHECK(m.events() == lines{"admit $SYS0 #7", "tell of A$SYS 1 #5", "tell of B$SYS 1 #1"});
   m.core.on_closed(second_of_a, m.now);
   CHECK(m.events() == lines{"tell of B 2 #1", "tell of B$SYS 2 #1", "tell of Old 2 #1"});
 }
@@ -364,6 +367,36 @@ TEST_CASE("topology: gossip brings a pinned route to a server that has only its 
   }
   CHECK(m.at(1min).empty());
   CHECK(hear_of("ORDERS").empty()); // nor does it renew the eight tries
+}
+
+TEST_CASE("topology: gossip of a pinned route waits until both ends pin it", "[cluster]") {
+  topology_settings settings = server_m(1);
+  settings.accounts = {"X"};
+  recorded_topology m(settings);
+  const peer_info a = with_pool(peer_named("A"), 1);
+  peer_info b = with_pool(peer_named("B"), 1);
+  m.arrive(a);
+  const link_id pool_of_b = m.arrive(b);
+  m.events();
+  b.route_account = "X";
+  const link_id pin_of_b = m.arrive(b);
+  CHECK(m.events() == lines{"admit X0 #3"});
+  REQUIRE(m.at(3s) == lines{"dial 10.0.0.1:6222 #4"});
+  m.core.on_introduction(link_id{4}, a, "10.0.0.1", m.now);
+  CHECK(m.events() == lines{"admit X0 #4", "probe #4"});
+  SECTION("the peer refuses it") {
+    m.core.on_closed(link_id{4}, m.now);
+    CHECK(m.events().empty());
+  }
+  SECTION("the peer takes it") {
+    m.core.on_pong(link_id{4}, m.now);
+    CHECK(m.events() == lines{"tell of BX 1 #1"});
+  }
+  SECTION("the other end has left") {
+    m.core.on_closed(pin_of_b, m.now);
+    m.core.on_closed(pool_of_b, m.now);
+    CHECK(m.core.peers().all().at("A").untold.empty());
+  }
 }
 
 TEST_CASE("topology: routes that a peer leaves out are dialed without gossip", "[cluster]") {
