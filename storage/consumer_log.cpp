@@ -38,7 +38,7 @@ result<void> consumer_job::sync() { return file_->sync(written_, sync_); }
 
 result<void> consumer_job::finish() {
   if (auto done = file_->finish(written_, vouches_); !done) return done;
-  file_->record_extent(is_extent_due_ || vouches_);
+  extent_outcome_ = file_->record_extent(is_extent_due_ || vouches_);
   return {};
 }
 

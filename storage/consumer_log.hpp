@@ -47,6 +47,8 @@ public:
   /// After write(): there is no room. The changes wait in memory, and each later job tries again;
   /// until one is not full, do not confirm what has to survive.
   bool disk_is_full() const { return written_.full; }
+  /// After finish(). A failed write of the file `extent` does not fail the job.
+  const result<void>& extent_outcome() const { return extent_outcome_; }
   /// Acks free messages. Call write() again once there is space.
   bool may_use_reserve() const { return true; }
   bool has_changes() const { return has_changes_; }
@@ -60,6 +62,7 @@ private:
   bool sync_ = false, has_changes_ = false, vouches_ = false, is_extent_due_ = false;
   consumer_file::shrinking shrinks_ = consumer_file::shrinking::none;
   consumer_file::written written_;
+  result<void> extent_outcome_;
 };
 
 class consumer_log {

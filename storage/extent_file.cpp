@@ -129,11 +129,11 @@ void remove_parked_extents(file_system& files, const parked_extents& old,
     if (path != except) (void)files.remove(path);
 }
 
-bool replace_parked_extents(file_system& files, const parked_extents& old,
-                            const std::string& path) {
-  if (!files.create(path)) return false;
+result<void> replace_parked_extents(file_system& files, const parked_extents& old,
+                                    const std::string& path) {
+  if (const auto created = files.create(path); !created) return created.error();
   remove_parked_extents(files, old, path);
-  return true;
+  return {};
 }
 
 bool create_extent_file(file_system& files, const std::string& directory,
@@ -149,19 +149,21 @@ bool create_extent_file(file_system& files, const std::string& directory,
 }
 
 template <class Entry>
-void write_extent_entry(file_system& files, const std::string& directory, size_t at,
-                        Entry stream_extent::*member, const Entry& entry, bool may_take_block) {
+result<void> write_extent_entry(file_system& files, const std::string& directory, size_t at,
+                                Entry stream_extent::*member, const Entry& entry,
+                                bool may_take_block) {
   const auto opened = files.open(extent_path(directory));
   if (opened)
-    (void)write_part(**opened, at, encode_extent_entry(directory, extent_fields_of(entry)));
-  if (opened || opened.error().code != errc::not_found) return;
+    return write_part(**opened, at, encode_extent_entry(directory, extent_fields_of(entry)));
+  if (opened.error().code != errc::not_found) return opened.error();
   const auto parked = find_parked_extents(files, directory);
-  if (!parked) return;
+  if (!parked) return parked.error();
   stream_extent known = parked->oldest;
   known.*member = entry;
-  if (may_take_block && create_extent_file(files, directory, known))
-    remove_parked_extents(files, *parked);
-  else replace_parked_extents(files, *parked, parked_extent_path(directory, known));
+  if (!may_take_block || !create_extent_file(files, directory, known))
+    return replace_parked_extents(files, *parked, parked_extent_path(directory, known));
+  remove_parked_extents(files, *parked);
+  return {};
 }
 
 } // namespace
@@ -175,13 +177,16 @@ result<stream_extent> read_extent(file_system& files, const std::string& directo
   return parked->oldest;
 }
 
-void write_extent(file_system& files, const std::string& directory, const stream_marks& messages) {
-  write_extent_entry(files, directory, message_extent_at, &stream_extent::messages, messages,
-                     messages.live < messages.next);
+result<void> write_extent(file_system& files, const std::string& directory,
+                          const stream_marks& messages) {
+  return write_extent_entry(files, directory, message_extent_at, &stream_extent::messages, messages,
+                            messages.live < messages.next);
 }
 
-void write_extent(file_system& files, const std::string& directory, const log_extent& consumers) {
-  write_extent_entry(files, directory, log_extent_at, &stream_extent::consumers, consumers, false);
+result<void> write_extent(file_system& files, const std::string& directory,
+                          const log_extent& consumers) {
+  return write_extent_entry(files, directory, log_extent_at, &stream_extent::consumers, consumers,
+                            false);
 }
 
 void park_extent(file_system& files, const std::string& directory) {

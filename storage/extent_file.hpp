@@ -39,9 +39,11 @@ struct stream_extent {
 
 result<stream_extent> read_extent(file_system& files, const std::string& directory);
 
-/// A failure is no error, since an older entry is still true.
-void write_extent(file_system& files, const std::string& directory, const stream_marks& messages);
-void write_extent(file_system& files, const std::string& directory, const log_extent& consumers);
+/// A failure does not stop the stream, since an older entry is still true.
+result<void> write_extent(file_system& files, const std::string& directory,
+                          const stream_marks& messages);
+result<void> write_extent(file_system& files, const std::string& directory,
+                          const log_extent& consumers);
 /// Frees the block of the file until the stream has messages again.
 void park_extent(file_system& files, const std::string& directory);
 void remove_extent(file_system& files, const std::string& directory);

@@ -83,8 +83,8 @@ void stream_store::check_extent(const stream_marks& extent) {
   // The entry has to stay until the skip is durable. A new stream has nothing durable yet.
   if (is_short ? options_.extent == extent_rule::skip : index_.segments.empty()) return;
   if (found.next != extent.next || recovery_.live != extent.live)
-    write_extent(*files_->system, options_.directory,
-                 stream_marks{found.next, recovery_.live, found.last_time});
+    (void)write_extent(*files_->system, options_.directory,
+                       stream_marks{found.next, recovery_.live, found.last_time});
 }
 
 result<void> stream_store::recover(const message_visitor& known, const stream_marks& extent) {

@@ -112,7 +112,7 @@ result<void> write_job::finish() {
     if (auto done = erase(*files_, message); !done) return done;
   for (const std::string& path : removals_)
     if (auto done = remove_file(system, path); !done) return done;
-  if (extent_) write_extent(system, files_->directory, *extent_);
+  if (extent_) extent_outcome_ = write_extent(system, files_->directory, *extent_);
   if (parks_extent_) park_extent(system, files_->directory);
   return id_files_ ? id_files_->catch_up() : result<void>{};
 }

@@ -57,6 +57,8 @@ public:
   bool removes_files() const { return !removals_.empty(); }
   /// After write(): there was room for this job's messages, but there is none ahead.
   bool disk_is_full() const { return full_; }
+  /// After finish(). A failed write of the file `extent` does not fail the job.
+  const result<void>& extent_outcome() const { return extent_outcome_; }
   /// The disk is full: write() allocates nothing ahead.
   void be_frugal() { is_frugal_ = true; }
   /// It only removes. If write() found no space, call it again once there is some.
@@ -92,6 +94,7 @@ private:
   std::shared_ptr<id_files> id_files_; // null while the stream has none
   std::optional<id_save> saved_ids_;
   std::optional<stream_marks> extent_;
+  result<void> extent_outcome_;
   bool parks_extent_ = false;
   uint64_t number_ = 0;
   stream_seq last_{};

@@ -116,7 +116,7 @@ result<consumer_file::opened> consumer_file::open(file_system& files, const std:
     into.file->extent_ = known->consumers;
   }
   if (auto done = into.file->recover(into, last); !done) return done.error();
-  into.file->record_extent(true);
+  (void)into.file->record_extent(true);
   return into;
 }
 
@@ -129,7 +129,7 @@ void consumer_file::report_shortfall(opened& into, const std::string& log,
     extent_.reset(); // the entry stays for the next start
     return;
   }
-  write_extent(files_, directory_, extent_.emplace());
+  (void)write_extent(files_, directory_, extent_.emplace());
 }
 
 result<void> consumer_file::recover(opened& into, std::optional<stream_seq> last) {
@@ -313,11 +313,11 @@ result<void> consumer_file::finish(const written& what, bool vouches) {
   return files_.sync_directory(directory_);
 }
 
-void consumer_file::record_extent(bool is_due) {
-  if (!extent_ || !now_->named) return;
-  if (extent_->salt == now_->salt && (!is_due || now_->durable <= extent_->durable)) return;
+result<void> consumer_file::record_extent(bool is_due) {
+  if (!extent_ || !now_->named) return {};
+  if (extent_->salt == now_->salt && (!is_due || now_->durable <= extent_->durable)) return {};
   extent_ = log_extent{now_->salt, now_->durable};
-  write_extent(files_, directory_, *extent_);
+  return write_extent(files_, directory_, *extent_);
 }
 
 } // namespace troupe::storage

@@ -71,7 +71,7 @@ public:
   /// none says so, since damage to that one would pass for a torn write.
   result<void> finish(const written& what, bool vouches = false);
   /// After finish(): brings the file `extent` up to date if that is due, or names an earlier life.
-  void record_extent(bool is_due);
+  result<void> record_extent(bool is_due);
   /// After the last job.
   void close() { now_->close(); }
 

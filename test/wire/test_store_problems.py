@@ -165,6 +165,23 @@ class MissingEnds(StoreCase):
         os.truncate(segment, segment.read_bytes().index(b"order 015"))
         self.check_loss_from(15)
 
+    def test_a_record_that_cannot_be_written_is_logged_once(self) -> None:
+        record, warning = self.store_orders() / "extent", "cannot record how far its files reach"
+        for change in lambda a: a.publish("S", "next"), lambda a: add_consumer(a, "S", "billing"):
+            server = self.boot()
+            a = Asker(self, server)
+            self.assertNotIn("error", a.api("STREAM.INFO.S"))
+            record.unlink()
+            record.mkdir()
+            change(a)
+            server.wait_log(warning)
+            self.assertNotIn("error", a.publish("S", "last"))
+            server.process.terminate()  # a stop writes the record again
+            server.wait_exit()
+            (line,) = (line for line in server.log().splitlines() if warning in line)
+            self.assertIn(str(record), line)
+            record.rmdir()
+
     def test_a_consumer_log_that_was_cut_short(self) -> None:
         log = self.store_orders() / "consumers.log"
         server = self.boot()

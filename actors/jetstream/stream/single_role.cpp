@@ -97,6 +97,20 @@ void single_role::end_turn() {
   if (s_.life.is_sound()) s_.service.set_alarm();
 }
 
+void single_role::on_written(const commit_unit& unit) {
+  if (unit.messages) check_extent(unit.messages->extent_outcome());
+  if (unit.consumers) check_extent(unit.consumers->extent_outcome());
+  after_commit();
+}
+
+void single_role::check_extent(const result<void>& written) {
+  if (written || steady_now() < extent_warning_at_) return;
+  extent_warning_at_ = steady_now() + std::chrono::hours{1};
+  log::warn("{} cannot record how far its files reach: {}. Its data is stored, but a later loss of "
+            "the newest part may go unnoticed. Check the file and the disk",
+            label_of(s_.setup), written.error().context);
+}
+
 void single_role::after_commit() {
   if (s_.life.phase() == stream_phase::full) s_.host.check_disk();
   send_answers(commits_->take_ready());

@@ -27,7 +27,7 @@ public:
   void begin_turn() override;
   void write(std::optional<commit_unit> due) override;
   void end_turn() override;
-  void on_written(const commit_unit&) override { after_commit(); }
+  void on_written(const commit_unit& unit) override;
   void finish(bool is_deleted) override;
 
   std::uint64_t unit_of_change() const override { return checkpoint_unit_; }
@@ -35,6 +35,7 @@ public:
   stream_report begin_report(stream_info info, const report_stream& wanted) const override;
 
 private:
+  void check_extent(const result<void>& written);
   void after_commit();
   void send_answers(const held_answers& answers);
 
@@ -44,6 +45,7 @@ private:
   std::uint64_t checkpoint_unit_ = 0;             // the last unit with a checkpoint of the sources
   bool has_staged_checkpoint_ = false;            // in this turn
   bool has_flushed_ = false;                      // for `give_up_files`
+  nanos extent_warning_at_ = nanos::min();        // the earliest time for the next
 };
 
 } // namespace troupe::jetstream
