@@ -163,6 +163,7 @@ class Tenant(ReplicaCase):
         for _ in range(3):  # each follows the failure of the last at once
             subject = a.api("STREAM.RESTORE.S", {"config": config, "state": {}})["deliver_subject"]
             self.assertEqual(codes(), [10058, 10065, 10047])
+            self.assertIn("an unfinished restore holds the name", other.api("STREAM.CREATE.S", rivals[0])["error"]["description"])
             self.assertEqual(code(a.publish(subject)), 10062)
         self.assertNotIn("error", a.api("STREAM.RESTORE.S", {"config": config, "state": {}}))
         self.kill(nodes[2])

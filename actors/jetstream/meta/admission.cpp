@@ -76,9 +76,10 @@ std::optional<api_error> stream_admission::check_reserved(const stream_config& c
     return explained_error(api_errc::cluster_not_avail,
                            "a stream of this name exists: " + at->second->unsupported);
   if (restores_.streams.contains(call_.stream))
-    return make_api_error(call_.what == api_call::stream_restore
-                              ? api_errc::stream_name_exist_restore_failed
-                              : api_errc::stream_name_exist);
+    return explained_error(
+        call_.what == api_call::stream_restore ? api_errc::stream_name_exist_restore_failed
+                                               : api_errc::stream_name_exist,
+        "an unfinished restore holds the name. Retry if that fails or times out");
   const stream_config* old = catalog_.account(call_.account).registry.find(call_.stream);
   if (old != nullptr && old->subjects == config.subjects) return std::nullopt;
   if (auto why = restores_.registry.check_others(config, view_.request_size_factor)) return why;
