@@ -108,6 +108,14 @@ class ClientCertificate(ToolCase):
         self.assertIn("check NATS_CA", self.upgrade(2, NATS_CA=""))
         self.assertIn(" 0 lost", self.upgrade(0))
 
+    def test_a_server_that_wants_the_handshake_first(self) -> None:
+        self.assertIn("needs handshake_first on the server", self.upgrade(2, TROUPE_TLS_FIRST="1"))
+        self.server = self.enterContext(Server(config=tls("verify: true", "timeout: 10", f'ca_file: "{CA.file}"', "handshake_first: true")))
+        self.assertIn("set TROUPE_TLS_FIRST=1", self.upgrade(2, TROUPE_TLS_FIRST="0"))
+        self.assertIn("check NATS_CA", self.upgrade(2, TROUPE_TLS_FIRST="1", NATS_CA=""))
+        self.assertIn("set NATS_CERT", self.upgrade(2, TROUPE_TLS_FIRST="1", NATS_CERT=""))
+        self.assertIn(" 0 lost", self.upgrade(0, TROUPE_TLS_FIRST="1"))
+
     def test_the_monitor_is_verified_by_the_same_authority(self) -> None:
         self.addCleanup(context.cache_clear)
         for authority, status in ((CA.file, 200), ("", 0)):

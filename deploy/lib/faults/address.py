@@ -60,15 +60,23 @@ def parse(url: str) -> Address:
     return Address(host, port, parts.scheme == "tls", login)
 
 
+def _greet(client: RawClient, address: Address) -> None:
+    """Reads INFO and starts TLS, in the order that the server expects."""
+    if address.tls and tls.comes_first():
+        client.start_tls(tls.context(), address.host).read_info()
+        return
+    info = client.read_info()
+    if address.tls or info.get("tls_required"):
+        if info.get("tls_verify") and not tls.has_certificate():
+            raise Refused(tls.NEEDS_CERTIFICATE)
+        client.start_tls(tls.context(), address.host)
+
+
 def connect(address: Address, name: str, deadline: float = 2, **options: Any) -> RawClient:
     """A client that is logged in. Raises one of FAILURES, or a Problem if the TLS files are unusable."""
     client = RawClient(address.port, address.host, deadline)
     try:
-        info = client.read_info()
-        if address.tls or info.get("tls_required"):
-            if info.get("tls_verify") and not tls.has_certificate():
-                raise Refused("it requires a client certificate: set NATS_CERT and NATS_KEY")
-            client.start_tls(tls.context(), address.host)
+        _greet(client, address)
         client.send(connect_line(name=name, lang="python3", version="1", protocol=1, headers=True, no_responders=True,
                                  **address.login, **options) + b"PING\r\n")
         while (op := client.read_op()) != b"PONG\r\n":

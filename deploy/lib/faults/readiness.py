@@ -3,14 +3,30 @@
 import ssl
 import time
 
-from raw_client import pub
+from raw_client import Closed, pub
+from waiting import Timeout
 
-from . import pages
+from . import pages, tls
 from .address import FAILURES, Address, connect
 from .mesh import silent_pairs
 from .text import plain
 
 PROBE_SECONDS = 2
+
+
+def _cause(failure: Exception, address: Address) -> str:
+    if isinstance(failure, ConnectionRefusedError):
+        return "nothing listens there"
+    if isinstance(failure, ssl.SSLCertVerificationError):
+        return f"its certificate is not trusted: {plain(failure.verify_message)} (check NATS_CA and the host in the URL)"
+    cause = plain(str(failure))
+    if "CERTIFICATE_REQUIRED" in cause:
+        return tls.NEEDS_CERTIFICATE
+    if address.tls and tls.comes_first():
+        return f"{cause} (TROUPE_TLS_FIRST needs handshake_first on the server)" if "WRONG_VERSION_NUMBER" in cause else cause
+    if isinstance(failure, Timeout | Closed):
+        return f"{cause} (if it has handshake_first, use a tls:// URL and set TROUPE_TLS_FIRST=1)"
+    return cause
 
 
 def unreachable(nodes: dict[str, Address]) -> list[str]:
@@ -22,10 +38,7 @@ def unreachable(nodes: dict[str, Address]) -> list[str]:
             try:
                 connect(address, "probe").close()
             except FAILURES as e:
-                cause = "nothing listens there" if isinstance(e, ConnectionRefusedError) else plain(str(e))
-                if isinstance(e, ssl.SSLCertVerificationError):
-                    cause = f"its certificate is not trusted: {plain(e.verify_message)} (check NATS_CA and the host in the URL)"
-                found.append(f"{name} takes no client at {address}: {cause}")
+                found.append(f"{name} takes no client at {address}: {_cause(e, address)}")
         if not found or time.monotonic() > end:
             return found
         time.sleep(0.2)

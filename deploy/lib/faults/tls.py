@@ -1,10 +1,17 @@
-"""The TLS settings of the tools' connections, from the variables that the `nats` tool reads."""
+"""The TLS settings of the tools' connections, from the environment. The `nats` tool reads the NATS_ variables too."""
 
 import functools
 import os
 import ssl
 
 from .text import Problem, plain
+
+NEEDS_CERTIFICATE = "it requires a client certificate: set NATS_CERT and NATS_KEY"
+
+
+def comes_first() -> bool:
+    """Whether the handshake precedes the server's INFO."""
+    return os.environ.get("TROUPE_TLS_FIRST", "").lower() not in ("", "0", "false", "no", "off")
 
 
 def has_certificate() -> bool:
