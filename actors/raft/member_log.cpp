@@ -30,8 +30,10 @@ member_log::member_log(const storage::stored_group& stored, storage::checkpoint_
   tail_.forget_old_terms(committed_);
   durable_ = last().index;
   if (vote_.term < last().term) vote_ = {last().term, {}, {}};
+  // A damaged log may end before the group grew, so it cannot stand in for lost `newest_members`.
   if (is_in_doubt() && rules_.doubts_own_members)
-    told_ = stored.newest_members.value_or(history_.newest());
+    told_ = stored.newest_members.value_or(stored.checkpoint ? membership{} : history_.newest());
+  if (stored.checkpoint && !stored.newest_members && !members().voters.empty()) write_members();
   if (stored.checkpoint || members().voters.empty()) return;
   write_members();
   told_in_ = term_number{UINT64_MAX};

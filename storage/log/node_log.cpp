@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/raft/raft_message.hpp"
 #include "storage/log/log_recovery.hpp"
 
 namespace troupe::storage {
@@ -33,6 +34,21 @@ result<void> check_log_writes(std::span<const log_write> writes) {
         return bad_log_write(write, "has entries that are not consecutive");
   }
   return {};
+}
+
+/// Only for undamaged parts. A member in doubt is left out, since it may be replaying old changes.
+/// So is a sole voter, which would elect itself: zeros may hide the frames in which its group grew.
+log_format::members_by_group members_in_parts(const group_table& table) {
+  log_format::members_by_group all;
+  for (const auto& [group, logged] : table.groups()) {
+    if (!logged.checkpoint || logged.checkpoint->is_in_doubt) continue;
+    std::optional<raft::membership> newest = logged.checkpoint->members;
+    const stored_group stored = table.load(group);
+    for (const raft::log_entry& change : stored.member_changes)
+      newest = change.body ? raft::decode_members(*change.body) : std::nullopt;
+    if (newest && newest->voters.size() > 1) all[group] = *newest;
+  }
+  return all;
 }
 
 } // namespace
@@ -78,6 +94,13 @@ result<void> node_log::start_damaged(recovered_log found) {
   directory_.notes.push_back("the log in " + directory_.options().directory
                              + " was damaged: all replicas of this node are in doubt until they "
                                "have caught up with their leaders");
+  if (found.damaged.contains(log_directory::members_name)) {
+    if (found.damaged.size() == 1) members_ = members_in_parts(table_);
+    if (!members_.contains(raft::meta_group))
+      directory_.notes.emplace_back(
+          "this node has lost its list of members, and waits for a leader. If no other server can "
+          "lead, see `troupe cluster rescue`");
+  }
   if (auto done = directory_.mark(found.damaged); !done) return done;
   for (const char* name : {log_directory::members_name, log_directory::key_name})
     if (found.damaged.contains(name))

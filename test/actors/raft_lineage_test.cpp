@@ -3,6 +3,7 @@
 #include "actors/jetstream/members/server_names.hpp"
 #include "actors/raft/dispute_core.hpp"
 #include "actors/raft/lineage_core.hpp"
+#include "actors/raft/member_log.hpp"
 #include "test/catch.hpp"
 
 namespace troupe::raft {
@@ -33,6 +34,30 @@ struct started_store {
 };
 
 } // namespace
+
+TEST_CASE("raft log: a member that has lost its list of members", "[raft]") {
+  const safety_rules rules;
+  storage::stored_group stored;
+  storage::checkpoint_record& checkpoint = stored.checkpoint.emplace();
+  checkpoint.members.voters = {node_id{1}};
+  checkpoint.is_in_doubt = true;
+  SECTION("does not take them from a damaged log") {
+    if (GENERATE(false, true)) checkpoint.members.voters.push_back(node_id{2});
+    if (GENERATE(false, true)) checkpoint.members.learners.push_back(node_id{3});
+    CHECK(member_log(stored, {}, rules).members().voters.empty());
+    stored.newest_members = checkpoint.members;
+    CHECK(member_log(stored, {}, rules).members() == checkpoint.members);
+  }
+  SECTION("writes the list again") {
+    checkpoint.is_in_doubt = GENERATE(false, true);
+    checkpoint.members.voters.push_back(node_id{2});
+    member_log log(stored, {}, rules);
+    if (checkpoint.is_in_doubt) log.tell_members(checkpoint.members);
+    const auto writes = log.take_writes();
+    REQUIRE(writes.size() == 1);
+    CHECK(writes.front().newest_members == checkpoint.members);
+  }
+}
 
 TEST_CASE("lineage: a store is old if a peer has seen a state that it never had", "[raft]") {
   for (const store_mark had : {store_mark{100, 5}, {200, 8}, {300, 9}, {99, 1000}})

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "protocol/compress/crc32c.hpp"
+#include "protocol/raft/raft_message.hpp"
 #include "storage/bytes.hpp"
 #include "test/catch.hpp"
 #include "test/storage/log_driver.hpp"
@@ -119,6 +120,30 @@ TEST_CASE_METHOD(three_frames, "node_log: the table of recovery", "[log]") {
     REQUIRE(remove_tree(files, "s/log"));
     options.must_exist = GENERATE(false, true);
     expect(options.must_exist, 0);
+  }
+}
+
+TEST_CASE_METHOD(three_frames, "node_log: lost members are rebuilt from sound parts", "[log]") {
+  const bool is_in_doubt = GENERATE(false, true), is_part_damaged = GENERATE(false, true);
+  raft::membership members{{raft::node_id{1}}, {}};
+  log_write write{.group = other};
+  write.checkpoint.emplace().members = members;
+  write.checkpoint->is_in_doubt = is_in_doubt;
+  if (GENERATE(false, true)) {
+    members.voters.push_back(raft::node_id{2});
+    write.entries.push_back(entry_at(1, 1, raft::encode_members(members)));
+    write.entries.back().kind = raft::entry_kind::members;
+  }
+  write.newest_members = members;
+  REQUIRE(commit({write}));
+  REQUIRE(files.remove("s/log/members"));
+  if (is_part_damaged) overwrite(second, 512, 0);
+  for (int start = 0; start < 2; ++start) {
+    open();
+    if (is_in_doubt || is_part_damaged || members.voters.size() == 1)
+      CHECK_FALSE(log->load(other).newest_members);
+    else CHECK(log->load(other).newest_members == members);
+    files.crash();
   }
 }
 
