@@ -6,7 +6,7 @@ import subprocess
 
 from harness import wait_until
 from harness.mqtt import PUBCOMP, PUBREC, PUBREL, Message, ack_packet, publish_packet
-from harness.mqtt_store import RetainedCase, leave, login, payloads, user
+from harness.mqtt_store import RETAINED, RetainedCase, leave, login, payloads, user
 
 ARCHIVES = pathlib.Path(__file__).parent / "golden/stores"
 
@@ -35,6 +35,20 @@ class Released(Archived):
         self.assertEqual(payloads(self.resumed("worker2", level=4), 2), [b"j1", b"j2"])
         self.assertNotRegex(self.server.log(), r"\[(WRN|ERR)\] MQTT")
 
+    def test_retained_messages_and_a_will_that_was_not_confirmed(self):
+        api = self.asker().api
+        wait_until(lambda: api(f"STREAM.INFO.{RETAINED}")["state"]["messages"] == 3, "the will")
+        self.resumed("dead")  # by its CONNACK the will is routed too, and cannot reach the next subscriber as a live message
+        self.assertEqual(self.values("r/#"), [("r/1", b"kept"), ("r/2", b"own"), ("r/3", b"last")])
+        self.assertEqual(self.retained("r/1")[0].props, [("user", ("k", "v"))])
+
+
+class ReleasedWithLinks(Archived):
+    """Without links the server would publish the will of `busy` after a second, perhaps before anyone watches."""
+
+    archive = Released.archive
+    more = 'leafnodes { listen: "127.0.0.1:-1" }'
+
     def test_a_connected_client_goes_on(self):
         wills, watcher = self.watcher("wills/#"), self.watcher("a")
         busy = self.resumed("busy")
@@ -48,10 +62,6 @@ class Released(Archived):
         busy.send(publish_packet("a", b"once", 2, 9, dup=True, props=())).acked(PUBREC, 9)
         self.assertEqual(busy.send(ack_packet(PUBREL, 9)).acked(PUBCOMP, 9), 0)
         self.has_no_more(watcher, "a")
-
-    def test_retained_messages_and_a_will_that_was_not_confirmed(self):
-        wait_until(lambda: self.values("r/#") == [("r/1", b"kept"), ("r/2", b"own"), ("r/3", b"last")], "the will")
-        self.assertEqual(self.retained("r/1")[0].props, [("user", ("k", "v"))])
 
 
 class SecondFormat(Archived):
