@@ -11,6 +11,8 @@ namespace {
 constexpr core_time campaign_step = std::chrono::milliseconds{50};
 constexpr core_time wait_for_present_leader = std::chrono::milliseconds{100};
 constexpr core_time wait_for_preferred_leader = std::chrono::milliseconds{500};
+/// Leaves a stream, which holds publishes for 2 s, time for another election.
+constexpr core_time wait_for_successors_campaign = std::chrono::milliseconds{700};
 constexpr core_time longest_wait_for_winners_disk = std::chrono::seconds{2};
 
 core_time wait_for_fitter_voters(reluctance own) {
@@ -63,6 +65,11 @@ void election::abandon() {
 }
 
 void election::hurry(core_time now) { due_ = std::min(due_, now + stagger({})); }
+
+void election::await_successor(node_id successor, core_time now) {
+  awaited_ = successor;
+  due_ = now + wait_for_successors_campaign + stagger(successor);
+}
 
 bool election::may_campaign() const {
   const membership& members = context_.log.members();
@@ -184,6 +191,8 @@ vote_answer election::on_request(node_id from, const raft_message& message, bool
     pre_votes_.clear();
     voted_at_ = now;
     due_ = now + 4 * campaign_step + stagger(from) + retry_delay();
+    awaited_ = {};
+    if (request.is_forced) await_successor(from, now);
   } else if (pre_votes_.empty() || theirs > ours || campaigns_earlier(from)) {
     // Of two that ask at once, one yields, or they would split the vote.
     pre_votes_.clear();

@@ -19,6 +19,7 @@ public:
 
   core_time deadline() const { return voted_at_ == never ? due_ : never; }
   bool has_won() const { return is_quorum(votes_); }
+  bool awaits(node_id node) const { return awaited_ == node; }
   bool has_asked_holder(node_id node) const {
     return names(pre_votes_, node) || names(votes_, node);
   }
@@ -39,6 +40,8 @@ public:
   void on_hello(node_id from);
   /// An obstacle to a campaign has gone.
   void hurry(core_time now);
+  /// A leader has told that member to campaign. This one leaves it time to win, while it is up.
+  void await_successor(node_id successor, core_time now);
   void abstain(core_time until) { abstains_until_ = until; }
 
 private:
@@ -66,7 +69,7 @@ private:
   core_time due_ = never;
   core_time abstains_until_ = core_time::min();
   core_time voted_at_ = never; // for another member, while that vote is being written
-  node_id awaited_{};          // the preferred leader, until the first pre-vote
+  node_id awaited_{};          // the preferred leader or a successor, until a vote or pre-vote
   unsigned attempts_ = 0;
   bool is_needed_ = false; // it has refused a candidate whose log is older
   std::minstd_rand random_;

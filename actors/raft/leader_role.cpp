@@ -348,6 +348,8 @@ bool leader_role::send(core_time now) {
     next_timeout_now_ = never;
   } else if (next_timeout_now_ == never || now >= next_timeout_now_) {
     context_.send(successor_, timeout_now{});
+    called_ = successor_;
+    called_at_ = last;
     next_timeout_now_ = now + timeout_now_interval;
   }
   return true;

@@ -21,6 +21,8 @@ public:
   log_index first_index() const { return first_index_; }
   log_index last_command() const { return last_command_; }
   bool is_handing_over() const { return successor_ != node_id{}; }
+  /// The member that it has told to campaign, if any, until a further entry makes that hopeless.
+  node_id called() const { return called_at_ == context_.log.last().index ? called_ : node_id{}; }
   /// The voters that are active are a quorum.
   bool has_quorum() const { return is_active_quorum(context_.log.members().voters); }
   std::uint64_t confirmed_round() const;
@@ -81,7 +83,8 @@ private:
   bool is_gathering_ = false;
   std::vector<node_id> wanted_;    // sorted; empty: no wish
   std::vector<node_id> observers_; // sorted; learners for good
-  node_id successor_{};
+  node_id successor_{}, called_{};
+  log_index called_at_{};
   core_time hand_over_ends_{}, next_timeout_now_{};
 };
 

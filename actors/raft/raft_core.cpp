@@ -52,7 +52,7 @@ bool raft_core::on_message(node_id from, raft_message message, core_time now) {
     follower_->end_patience(now);
   if (std::holds_alternative<vote_request>(body)) on_vote_request(from, message, now);
   else if (std::holds_alternative<vote_answer>(body)) on_vote_answer(from, message, now);
-  else if (std::holds_alternative<hello>(body)) on_hello(from, message);
+  else if (std::holds_alternative<hello>(body)) on_hello(from, message, now);
   else if (follower_ && is_from_leader(from, message)) {
     if (std::holds_alternative<resignation>(body)) follower_->on_resignation();
     if (std::holds_alternative<timeout_now>(body)) election_.stand(true, now);
@@ -90,6 +90,7 @@ bool raft_core::is_from_leader(node_id from, const raft_message& message) const 
 
 void raft_core::adopt_term(term_number term) {
   if (term <= log().term()) return;
+  if (leader_) unresigned_ = log().term();
   leader_.reset();
   follower_.reset();
   election_.abandon();
@@ -97,9 +98,19 @@ void raft_core::adopt_term(term_number term) {
 }
 
 void raft_core::resign() {
-  if (!leader_) return;
-  context_.for_others([&](node_id node) { context_.send(node, resignation{}); });
+  if (leader_) unresigned_ = log().term();
+  send_resignation();
   leader_.reset();
+}
+
+void raft_core::send_resignation() {
+  const term_number led = std::exchange(unresigned_, {});
+  if (led == term_number{}) return;
+  context_.for_others([&](node_id node) {
+    addressed_message what = context_.address(node, resignation{});
+    what.message.term = led;
+    context_.effects.messages.push_back(std::move(what));
+  });
 }
 
 bool raft_core::on_append(node_id from, raft_message& message, core_time now) {
@@ -139,6 +150,8 @@ void raft_core::on_vote_request(node_id from, const raft_message& message, core_
     follower_->on_sign_of_end();
   if (!is_member && (has_leader() || !log().may_name_other_members(request.last))) return;
   if (!request.is_pre && (request.is_forced || !has_leader())) adopt_term(message.term);
+  // The hand-over has failed. Those that the successor has not reached would refuse their votes.
+  if (request.is_pre && !election_.awaits(from)) send_resignation();
   send_when_durable(from, election_.on_request(from, message, has_leader(), now));
   if (follower_progress* follower = leader_ ? leader_->find(from) : nullptr) follower->beat_now();
 }
@@ -152,14 +165,18 @@ void raft_core::on_vote_answer(node_id from, const raft_message& message, core_t
   if (log().term() != before) follower_.reset();
 }
 
-void raft_core::on_hello(node_id from, const raft_message& message) {
+void raft_core::on_hello(node_id from, const raft_message& message, core_time now) {
   if (follower_ && follower_->leader() == from && message.term >= log().term()
       && (message.term > log().term() || message.sender != follower_->leader_start()))
     follower_->on_sign_of_end();
   follower_progress* follower = leader_ ? leader_->find(from) : nullptr;
   if (follower == nullptr) return election_.on_hello(from);
   if (message.term > log().term()) {
-    resign();
+    // News of the successor's term can overtake its request. A resignation would call rivals.
+    // Only a voter would learn of a failure, by a pre-vote.
+    if (leader_->called() != node_id{} && log().members().is_voter(self()))
+      election_.await_successor(leader_->called(), now);
+    else resign();
     return adopt_term(message.term);
   }
   follower->on_heard(context_, message);
@@ -214,7 +231,10 @@ void raft_core::beat(core_time now) {
 void raft_core::choose_role(core_time now) {
   const bool is_alone = log().members().voters.size() == 1 && log().members().is_voter(self());
   if (leader_ && !is_alone && (!leader_->has_quorum() || !context_.is_up(self()))) resign();
-  if (has_leader()) return election_.rest();
+  if (has_leader()) {
+    unresigned_ = {};
+    return election_.rest();
+  }
   const term_number before = log().term();
   if (!election_.has_won()) election_.advance(follower_ ? follower_->leader() : node_id{}, now);
   if (log().term() != before) follower_.reset();

@@ -148,7 +148,8 @@ private:
   bool on_append_answer(node_id from, const raft_message& message, core_time now);
   void on_vote_request(node_id from, const raft_message& message, core_time now);
   void on_vote_answer(node_id from, const raft_message& message, core_time now);
-  void on_hello(node_id from, const raft_message& message);
+  void on_hello(node_id from, const raft_message& message, core_time now);
+  void send_resignation();
   void adopt_term(term_number term);
   void resign();
   template <class Body>
@@ -176,6 +177,7 @@ private:
   std::uint64_t round_ = 0, confirmed_round_ = 0;
   std::uint64_t receiving_promise_ = 0;
   bool has_caught_up_ = false, is_behind_ = false, is_stopped_ = false, wants_lazy_ = false;
+  term_number unresigned_{}; // it has led in that term, and not told of the end
 };
 
 } // namespace troupe::raft

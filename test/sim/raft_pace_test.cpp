@@ -141,6 +141,77 @@ TEST_CASE("raft group: a leader hands over, or goes on after a second", "[raft]"
   CHECK(serves_within(group, 20ms));
 }
 
+TEST_CASE("raft group: nobody competes with a successor whose routes are slow", "[raft]") {
+  const core_time delay = GENERATE(150ms, 300ms);
+  const unsigned near = GENERATE(0U, 2U); // hears it at once, and tells the leader of the new term
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    toy_group group{{.voters = seed % 2 == 0 ? 3U : 5U}, seed};
+    group.start_voters();
+    group.passes = [&](unsigned from, unsigned to, const raft_message& message) {
+      if (to != 3 && (from != 3 || to == near)) return true;
+      group.after(delay, [&group, from, to, message] { group[to].receive(from, message); });
+      return false;
+    };
+    REQUIRE(group[1].core->hand_over(node_id{3}, group.time));
+    group[1].turn();
+    group.run(delay + 10ms);
+    group[1].core->on_members_nodes(); // a beat
+    group[1].turn();
+    CAPTURE(seed, near, delay.count());
+    REQUIRE(serves_within(group, 4 * delay + 20ms));
+    REQUIRE(group.leader() == 3);
+    CHECK(group[3].log().term() == term_number{2});
+  }
+}
+
+TEST_CASE("raft group: a successor that fails in its campaign is replaced", "[raft]") {
+  const bool crashes = GENERATE(false, true), reaches_leader = GENERATE(false, true);
+  toy_group group{{.voters = GENERATE(3U, 5U)}};
+  group.start_voters();
+  group[1].core->set_reluctance(GENERATE(reluctance::none, reluctance::leaving, reluctance::hole));
+  group.passes = [&](unsigned from, unsigned to, const raft_message& message) {
+    if (to == 3) return std::holds_alternative<timeout_now>(message.body);
+    const auto* request = std::get_if<vote_request>(&message.body);
+    return from != 3 || (request != nullptr && request->is_forced && (to == 2 || reaches_leader));
+  };
+  REQUIRE(group[1].core->hand_over(node_id{3}, group.time));
+  group[1].turn();
+  group.run(10ms);
+  group[1].core->on_members_nodes(); // a beat
+  group[1].turn();
+  group.run(10ms);
+  REQUIRE(group.leader() == 0);
+  if (crashes) group[3].crash();
+  group.run(5ms);
+  if (GENERATE(false, true) && group.options.voters == 5) {
+    group.options.noticing = 100000h;
+    group[1].stop();
+  }
+  CHECK(serves_within(group, crashes ? 200ms : 900ms));
+}
+
+TEST_CASE("raft group: a leader that has given a hand-over up lets a late successor win",
+          "[raft]") {
+  toy_group group;
+  group.start_voters();
+  group.passes = [&](unsigned from, unsigned to, const raft_message& message) {
+    if (from + to == 3
+        || (from == 3 && std::holds_alternative<vote_request>(message.body) && to == 2))
+      return true;
+    group.after(from == 1 ? 1100ms : 150ms,
+                [&group, from, to, message] { group[to].receive(from, message); });
+    return false;
+  };
+  REQUIRE(group[1].core->hand_over(node_id{3}, group.time));
+  group[1].turn();
+  REQUIRE(serves_within(group, 1050ms));
+  group.run(60ms);
+  group[1].core->on_members_nodes(); // a beat
+  group[1].turn();
+  CHECK(serves_within(group, 500ms));
+  CHECK(group.leader() == 3);
+}
+
 TEST_CASE("raft group: a hand-over waits for a member that has not opened yet", "[raft]") {
   toy_group group{{.noticing = 100000h}};
   if (GENERATE(false, true)) group[3].wipe();
