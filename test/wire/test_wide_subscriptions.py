@@ -52,6 +52,7 @@ class Wide(LeafCase):
         hub = self.hub(more=USERS.format(DENY.replace("foo.*", "other")))
         sender, receiver = self.pair(self.user(hub, "b"), self.client(self.spoke(remote(hub, login="a:pw"))))
         change(hub, '"other"', '"foo.*"')
+        hub.wait_log("Leafnode connection closed")  # or the first message may still take the old link
         self.reaches(sender, receiver, "reloaded")
         self.check(sender, receiver)
 
