@@ -171,7 +171,8 @@ class Own(Pages, ClusterCase):
         self.assertEqual((link["name"], link["state"], link["restarts"], link["rid"] > 0), (name, "running", 0, True))
         self.joined(seed, second)  # only a route that the peer has confirmed can be lost
         seed.kill()
-        wait_until(lambda: self.cluster_actor(second)["children"][0]["state"] == "connecting", "the end of the route")
+        # No row stands for a route whose actor has ended until the supervisor has its down message.
+        wait_until(lambda: [a["state"] for a in self.cluster_actor(second).get("children", [])] == ["connecting"], "the end of the route")
         link, = self.cluster_actor(second)["children"]
         self.assertEqual((link["name"], link["restarts"]), (name, 1))
         self.assertEqual(self.metric(second, "troupe_route_losses"), {(("peer", name),): 1})
