@@ -1,9 +1,9 @@
 # Troupe: one library per folder, and the arrows between the folders. A folder links only what it may
 # include, so a call against the arrows fails here.
 cmake_minimum_required(VERSION 3.25)
-project(troupe VERSION 0.2.0 LANGUAGES CXX)
+project(troupe VERSION 0.3.0 LANGUAGES CXX)
 
-option(TROUPE_WERROR "Warnings are errors (CI)" OFF)
+option(TROUPE_WERROR "Warn, and treat warnings as errors (CI)" OFF)
 option(TROUPE_TESTS "Build the tests" ON)
 option(TROUPE_BENCH "Build the load generator and the micro benchmarks" ON)
 option(TROUPE_FUZZ "Build the libFuzzer targets (clang)" OFF)

@@ -15,10 +15,10 @@ from multiprocessing.connection import Connection
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "test" / "wire"))
-from harness import RawClient, Server, free_port, wait_until  # noqa: E402
+from harness import RawClient, Server, build_note, free_port, wait_until  # noqa: E402
 
-__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "executable", "fresh", "print_head", "print_row", "run_load", "stream_load",
-           "table_row"]
+__all__ = ["Bystanders", "Nodes", "RawClient", "cpu_seconds", "executable", "fresh", "print_head", "print_row", "run_load", "server_program",
+           "stream_load", "table_row"]
 
 PATIENCE = 120
 
@@ -123,6 +123,14 @@ def executable(name: str) -> str:
     """An argument type: the absolute path of a program."""
     if not (found := shutil.which(os.path.abspath(name)) or shutil.which(name)):
         raise argparse.ArgumentTypeError(f"{name} is not an executable file")
+    return found
+
+
+def server_program(name: str) -> str:
+    """An argument type: the absolute path of a server that is built for measuring."""
+    found = executable(name)
+    if build_note(found):
+        raise argparse.ArgumentTypeError(f"{name} is a quick build, which is not for measuring: ./deploy/run builds build/release/troupe")
     return found
 
 

@@ -2,7 +2,8 @@
 # used when they are there and never required.
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE} CACHE STRING "" FORCE)
+  # ccache leaves out units with a precompiled header unless it is told this.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE} CACHE STRING "" FORCE)
 endif()
 
 find_program(MOLD mold)
@@ -14,7 +15,11 @@ elseif(LLD)
   add_link_options(-fuse-ld=lld)
 endif()
 
-add_compile_options(-Wall -Wextra)
+if(TROUPE_WERROR)
+  add_compile_options(-Wall -Wextra -Werror)
+else()
+  add_compile_options(-w) # the analyses for warnings take time
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
   # False positives of g++ 12 to 14 in std::string::insert and operator+ (GCC bugs 105329, 105651).
   add_compile_options(-Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict
@@ -24,9 +29,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # For the largest units: g++ collects its garbage from 1 GB on at each quarter more, not at each doubling.
   set(TROUPE_LESS_MEMORY --param=ggc-min-heapsize=800000 --param=ggc-min-expand=25)
 endif()
-if(TROUPE_WERROR)
-  add_compile_options(-Werror)
-endif()
+# clang's quick code generator takes a third less time. Inlining only what makes the code smaller halves the rest.
+set(TROUPE_QUICK_CLANG "SHELL:-mllvm -fast-isel" "SHELL:-mllvm -optimize-regalloc=0" "SHELL:-mllvm -inline-threshold=0"
+    "SHELL:-mllvm -inlinehint-threshold=0" -fno-unroll-loops)
 if(TROUPE_SANITIZE)
   add_compile_options(-fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer -g1)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
@@ -35,11 +40,7 @@ if(TROUPE_SANITIZE)
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND TROUPE_SANITIZE MATCHES "^(address|thread)")
     add_compile_options(-fsanitize-blacklist=${PROJECT_SOURCE_DIR}/cmake/unchecked.txt)
-    # The quick code generator: a third less time to build.
-    add_compile_options("SHELL:-mllvm -fast-isel" "SHELL:-mllvm -optimize-regalloc=0")
-    # Each copy of an inlined function has its checks again. Inlining only what makes the code smaller
-    # halves the time.
-    add_compile_options("SHELL:-mllvm -inline-threshold=0" "SHELL:-mllvm -inlinehint-threshold=0" -fno-unroll-loops)
+    add_compile_options(${TROUPE_QUICK_CLANG}) # each copy of an inlined function would have its checks again
     # The checks' tables are full of addresses, which each of thousands of starts would have to relocate.
     add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
     if(TROUPE_SANITIZE MATCHES "^address")
@@ -61,6 +62,11 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -fno-plt")
 set(TROUPE_TEST_OPTIONS -O0)
 if(NOT CMAKE_BUILD_TYPE STREQUAL Search)
   set(TROUPE_SEARCH_OPTIONS -O1)
+endif()
+if(CMAKE_BUILD_TYPE STREQUAL Quick)
+  add_compile_options(-O1 ${TROUPE_QUICK_CLANG})
+  add_compile_definitions(TROUPE_QUICK_BUILD)
+  set(TROUPE_COLD_OPTIONS -O0) # for the cold groups of groups.cmake
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   # Some compilers define _FORTIFY_SOURCE themselves.

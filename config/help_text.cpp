@@ -5,7 +5,7 @@ namespace troupe::config {
 
 std::string version_text() {
   return "nats-server: v" + std::string(compatible_version) + "\ntroupe: v"
-         + std::string(own_version) + "\n";
+         + std::string(own_version) + std::string(build_note) + "\n";
 }
 
 namespace {

@@ -1,7 +1,7 @@
 # The monitoring window: snapshots -> JSON over HTTP.
 find_path(BEAST_HEADERS boost/beast/http/parser.hpp REQUIRED)
 # Only one file pays for Boost.Beast's headers.
-troupe_library(troupe_http LINKS troupe_actors ALONE request_reader.cpp)
+troupe_library(troupe_http PRELUDE LINKS troupe_actors ALONE request_reader.cpp)
 target_include_directories(troupe_http SYSTEM PRIVATE ${BEAST_HEADERS})
 
 # The dashboard's files become a source file.

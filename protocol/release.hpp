@@ -15,7 +15,7 @@ namespace troupe {
 struct consumer_config;
 struct stream_config;
 
-inline constexpr std::string_view own_version = "0.2.0";
+inline constexpr std::string_view own_version = "0.3.0";
 
 using level_number = std::uint32_t;
 inline constexpr level_number first_level = 1;

@@ -38,7 +38,7 @@ function(troupe_leave_out_cores list)
 endfunction()
 
 function(troupe_unit_tests folder)
-  cmake_parse_arguments(arg "" "" "LINKS;WITH" ${ARGN}) # BY_PREFIX is passed on
+  cmake_parse_arguments(arg "" "" "LINKS;WITH" ${ARGN}) # BY_PREFIX and PRELUDE are passed on
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
   if(TROUPE_SANITIZE MATCHES "thread")
     troupe_leave_out_cores(sources)
@@ -157,8 +157,8 @@ target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
 target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_options(troupe_test_main PRIVATE ${TROUPE_TEST_OPTIONS})
 
-troupe_unit_tests(actors BY_PREFIX LINKS troupe_actors)
-troupe_unit_tests(http LINKS troupe_http)
+troupe_unit_tests(actors BY_PREFIX PRELUDE LINKS troupe_actors)
+troupe_unit_tests(http PRELUDE LINKS troupe_http)
 if(TROUPE_SANITIZE MATCHES "thread")
   troupe_sanitized_wire_tests()
   return()

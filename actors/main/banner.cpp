@@ -68,7 +68,7 @@ void log_mqtt_listener(const config::server_options& o, int port) {
 
 void log_banner(const config::cli_result& cli, const node& n) {
   const config::server_options& o = cli.options;
-  log::info("Starting nats-server");
+  log::info("Starting nats-server{}", config::build_note);
   log::info("  Version:  {}", config::compatible_version);
   log::info("  Git:      [{}]", build_commit.empty() ? "not set" : build_commit);
   log::info("  Troupe:   {}, {} reactors", config::own_version, n.reactors());

@@ -31,7 +31,7 @@ default_jobs() {
 jobs=${TROUPE_JOBS:-$(default_jobs)}
 
 # shellcheck disable=SC2034  # for the scripts that source this file
-server_cpu_minutes=24 # a cold build at 2 GHz; see bench/README.md
+server_cpu_minutes=21 quick_cpu_minutes=10 # cold builds at 2 GHz; see bench/README.md
 
 # minutes CPU-MINUTES: how long that much work takes with this machine's jobs. The longest units and tests limit
 # the gain from more than 6.
@@ -53,19 +53,29 @@ configure() {
   echo "$*" >"$dir/.configured"
 }
 
-# Prints the library that gets g++ huge pages; nothing where it would not help, or LD_PRELOAD cannot name it.
+# Prints the library that gets the compiler huge pages; nothing where it would not help, or LD_PRELOAD cannot name it.
 huge_pages_library() {
   local code=$root/deploy/lib/huge_pages.c library=$root/build/huge_pages.so
   if ! grep -qsF '[madvise]' /sys/kernel/mm/transparent_hugepage/enabled || [[ $root == *[\ :]* ]]; then return 0; fi
   if [[ $library -nt $code ]] || cc -shared -fPIC -o "$library" "$code"; then echo "$library"; fi
 }
 
+# drop_stale_headers PRESET: clang refuses a precompiled header after a package upgrade has changed one of its files.
+# Ninja does not notice that, since packages install their files with old dates.
+drop_stale_headers() {
+  local header
+  for header in "$root/build/$1"/*/CMakeFiles/prelude*.dir/*.pch; do
+    if [[ -f $header ]] && ! clang++-19 -cc1 -std=c++20 -verify-pch -x c++ "$header" 2>/dev/null; then rm "$header"; fi
+  done
+}
+
 # build PRESET [TARGET...]
 build() {
   local preset=$1 preload=${LD_PRELOAD:-}
   shift
+  drop_stale_headers "$preset"
   # Huge pages for the compilers' heaps. A sanitizer build runs programs that refuse LD_PRELOAD.
-  if [[ $preset == release && -z $preload ]]; then preload=$(huge_pages_library); fi
+  if [[ $preset =~ ^(release|quick)$ && -z $preload ]]; then preload=$(huge_pages_library); fi
   LD_PRELOAD=$preload GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C "$root/build/$preset" -j "$jobs" "$@" |
     sed -u '/no work to do/d' >&2 ||
     die "building preset $preset failed"

@@ -63,6 +63,20 @@ class Commands(unittest.TestCase):
         self.command("test")
         self.assertEqual(self.take_lines("release/compiled"), ["werror=ON"])
 
+    def test_a_quick_build_is_tested_until_there_is_a_release(self) -> None:
+        self.command("run", "-js", "--quick")
+        self.command("test")
+        self.assertEqual((self.take_lines("quick/compiled"), self.take_lines("quick/ran")), (["werror=OFF"], ["usual"]))
+        self.assertFalse((self.tree / "build" / "release").exists())
+        self.command("run")
+        self.command("test")
+        self.assertEqual(self.take_lines("release/ran"), ["usual"])
+
+    def test_the_server_gets_all_arguments_but_quick(self) -> None:
+        self.command("run", "--quick")
+        (self.tree / "build/quick/troupe").write_text('#!/bin/sh\necho "$@"\n')
+        self.assertEqual(self.command("run", "-js", "--quick", "-DV").splitlines()[-1], "-m 8222 -js -DV")
+
     def test_each_mode_adds_a_label(self) -> None:
         for args, labels in (((), ["usual"]), (("--ci",), ["broad", "usual"]), (("--all",), ["broad", "thorough", "usual"])):
             self.command("test", *args)

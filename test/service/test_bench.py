@@ -37,6 +37,18 @@ class Pages(unittest.TestCase):
         self.assertIn("no figure", ElementTree.fromstring(chart(lines, "a & b")).itertext())
 
 
+class QuickBuild(unittest.TestCase):
+    def test_each_tool_refuses_it(self):
+        quick = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "troupe"
+        quick.write_text("#!/bin/sh\necho 'troupe: v1.0.0 (quick build: not for measuring or production)'\n")
+        quick.chmod(0o755)
+        for tool in (path for path in BENCH.iterdir() if path.is_file() and not path.suffix):
+            with self.subTest(tool.name):
+                done = python(tool, *(["--server"] if tool.name in ("dashboard", "pages") else []), quick, quick)
+                self.assertEqual(done.returncode, 2)
+                self.assertIn("is a quick build", done.stderr)
+
+
 class SlowSync(unittest.TestCase):
     def test_the_sync_of_a_child_waits(self):
         with tempfile.NamedTemporaryFile() as file:

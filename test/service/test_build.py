@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "wire"))
 
-from harness import server_binary  # noqa: E402
+from harness import build_note, server_binary  # noqa: E402
 
 PRODUCT = re.compile(r"(protocol|storage|config|actors|http)(/|$)")
 
@@ -29,6 +29,14 @@ class Release(unittest.TestCase):
             with self.subTest(name):
                 self.assertEqual([word for word in words if word.startswith("-O")][-1], "-O2")
                 self.assertEqual([word for word in words if "stack-protector" in word][-1], "-fstack-protector-strong")
+
+    def test_our_messages_share_one_wrapper(self) -> None:
+        symbols = subprocess.run(["nm", "--demangle", server_binary()], check=True, capture_output=True, text=True).stdout
+        self.assertIn("troupe::wrap_for_mailbox", symbols)
+        self.assertEqual(set(re.findall(r"vtable for caf::(?:mailbox_element_vals|detail::tuple_vals)<(.*troupe::.*)>", symbols)), set())
+
+    def test_it_is_no_quick_build(self) -> None:
+        self.assertEqual(build_note(), "")
 
     def test_the_binary_is_hardened(self) -> None:
         symbols = elf("--dyn-syms")

@@ -16,7 +16,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "wire"))
 
-from harness import RawClient, Server, free_port, run_binary, server_binary, wait_until  # noqa: E402
+from harness import RawClient, Server, build_note, free_port, run_binary, server_binary, wait_until  # noqa: E402
 
 
 class LogCase(unittest.TestCase):
@@ -76,7 +76,7 @@ class Format(LogCase):
             self.assertEqual(entry["pid"], server.pid)
         last = json.loads(self.read().splitlines()[-1])
         self.assertEqual((last["level"], last["subsystem"]), ("debug", "session"))
-        self.assertEqual(json.loads(self.read().splitlines()[0])["message"], "Starting nats-server")
+        self.assertEqual(json.loads(self.read().splitlines()[0])["message"], "Starting nats-server" + build_note())
 
     def test_json_from_config_without_time(self):
         server = self.start(config="log_format: json\nlogtime: false\n")
@@ -310,7 +310,7 @@ class Syslog(LogCase):
             first = s.recv(65536).decode()
             tag = os.path.basename(server_binary())
             self.assertRegex(first, rf"^<5>\d{{4}}-\d\d-\d\dT\d\d:\d\d:\d\d(Z|[+-]\d\d:\d\d) {re.escape(socket.gethostname())}"
-                                    rf" {tag}\[{server.pid}\]: Starting nats-server\n$")
+                                    rf" {tag}\[{server.pid}\]: Starting nats-server{re.escape(build_note())}\n$")
             self.chat(server)
             levels = set()
             while "closed" not in first:
@@ -358,7 +358,7 @@ class Syslog(LogCase):
             line = s.recv(65536).decode()
             head = rf"^<5>[A-Z][a-z]{{2}} [ \d]\d \d\d:\d\d:\d\d {os.path.basename(server_binary())}\[{server.pid}\]: "
             self.assertRegex(line, head)
-            self.assertEqual(json.loads(re.sub(head, "", line))["message"], "Starting nats-server")
+            self.assertEqual(json.loads(re.sub(head, "", line))["message"], "Starting nats-server" + build_note())
 
     def test_nobody_there(self):
         port = free_port()

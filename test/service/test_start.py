@@ -39,7 +39,7 @@ class Banner(unittest.TestCase):
                             "authorization { users: [{user: a, password: b}] }\ncluster { name: c, listen: '127.0.0.1:-1' }\n", monitor=True)
         got = lines(server)
         digest = r"\(sha256:[0-9a-f]{64}\)"
-        want = [r"\[INF\] Starting nats-server", r"\[INF\]   Version:  \d+\.\d+\.\d+", r"\[INF\]   Git:      \[(not set|[0-9a-f]{7})\]",
+        want = [r"\[INF\] Starting nats-server( \(quick build.*)?", r"\[INF\]   Version:  \d+\.\d+\.\d+", r"\[INF\]   Git:      \[(not set|[0-9a-f]{7})\]",
                 r"\[INF\]   Troupe:   \S+, \d+ reactors", r"\[INF\]   Cluster:  c", r"\[INF\]   Name:     n1",
                 r"\[INF\]   ID:       N[A-Z2-7]{55}",
                 r"\[INF\]   Feature flags:", r"\[INF\]     Configured:    js_ack_fc_v2 \(opt-in\), js_raft_delete_range \(opt-out\)",

@@ -4,7 +4,7 @@ import re
 import signal
 import unittest
 
-from harness import Server, WireCase, connect_line, pub, server_binary, wait_until
+from harness import Server, WireCase, build_note, connect_line, pub, server_binary, wait_until
 from harness.server import is_troupe
 
 HEAD = re.compile(r"^\[\d+\] \d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} ")
@@ -38,7 +38,7 @@ class Lines(WireCase):
     def test_start(self):
         self.server.wait_log("Server is ready")
         got = lines(self.server)
-        self.assertEqual(got[0], "[INF] Starting nats-server")
+        self.assertEqual(got[0], "[INF] Starting nats-server" + build_note())
         self.assertRegex(got[1], r"^\[INF\]   Version:  \d+\.\d+\.\d+$")
         self.assertRegex(got[2], r"^\[INF\]   Git:      \[(not set|[0-9a-f]{7,})\]$")
         self.assertIn("[WRN] Plaintext passwords detected, use nkeys or bcrypt", got)

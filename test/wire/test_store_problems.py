@@ -300,7 +300,7 @@ class Times(StoreCase):
                                             ('jetstream { sync_interval: "10s" }', "10s", "every 10s", (10e9, None))]:
             server = self.boot(config)
             server.wait_log("Server is ready")
-            self.assertRegex(server.log(), rf"(?s)\A[^\n]*Starting nats-server\n.*Max Memory: +[\d.]+ .iB\n.*Sync: +{line}[^\n]*; a sync takes \d")
+            self.assertRegex(server.log(), rf"(?s)\A[^\n]*Starting nats-server[^\n]*\n.*Max Memory: +[\d.]+ .iB\n.*Sync: +{line}[^\n]*; a sync takes \d")
             shown, varz = server.json("/statusz")["jetstream"], server.json("/varz")["jetstream"]["config"]
             self.assertEqual((shown["sync_interval"], varz["sync_interval"], varz.get("sync_always")), (mode, *in_varz))
             self.assertRegex(shown["sync_time"], r"^[\d.]{1,4}[nµm]?s$")

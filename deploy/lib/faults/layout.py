@@ -14,8 +14,9 @@ from pathlib import Path
 _TOOLS = Path(__file__).resolve().parents[2]
 _INSTALLED = _TOOLS.parts[-2:] == ("troupe", "tools")
 _TOP = _TOOLS.parents[2] if _INSTALLED else _TOOLS.parent
+_SERVERS = [_TOP / path for path in (["bin/troupe"] if _INSTALLED else ["build/release/troupe", "build/quick/troupe"])]
 
-SERVER = str(_TOP / ("bin/troupe" if _INSTALLED else "build/release/troupe"))
+SERVER = str(next((path for path in _SERVERS if path.exists()), _SERVERS[0]))
 SCENARIOS = _TOP / "share/troupe/scenarios" if _INSTALLED else _TOOLS / "scenarios"
 
 

@@ -31,6 +31,13 @@ def is_troupe(binary):
     return b"troupe" in (done.stdout + done.stderr).lower()
 
 
+@functools.lru_cache(maxsize=None)
+def build_note(binary=None):
+    """What a quick build adds to its version and to the first line of its log; empty for any other."""
+    version = run_binary("-v", binary=binary).stdout.decode(errors="replace")
+    return "".join(re.findall(r" \(quick build[^)]*\)", version))
+
+
 def server_binary():
     path = os.environ.get("NATS_SERVER_BIN", "")
     if not path:
