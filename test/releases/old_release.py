@@ -1,4 +1,4 @@
-"""Builds the earlier release from the git history, once for all clones. As a program it prints the binary's path."""
+"""Builds the release that OLD_RELEASE names from the git history, once for all clones. As a program it prints the binary's path."""
 
 import os
 import pathlib
@@ -12,7 +12,9 @@ sys.path.insert(0, str(TREE / "test" / "wire"))
 
 from harness import toolbox  # noqa: E402
 
-RELEASE, COMMIT = "0.1.0", "221aea66"
+RELEASES = {"0.1.0": ("221aea66", 1), "0.2.0": ("2f805e08", 2)}  # commit and protocol level, oldest first
+RELEASE = os.environ.get("OLD_RELEASE", "0.1.0")
+COMMIT, LEVEL = RELEASES[RELEASE]
 SKIPPED = 77
 
 

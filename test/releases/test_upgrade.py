@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-from old_release import RELEASE, TREE
+from old_release import LEVEL, RELEASE, TREE
 from release_case import NEW, NODES, OLD, ReleaseCase
 
 # isort: split
@@ -33,9 +33,15 @@ class Upgrade(ReleaseCase):
 
         wait_until(is_shown, f"release {RELEASE} on just {older}", PATIENCE)
 
+    def own_level(self) -> int:
+        """The highest level of this build, as n1 shows it."""
+        return next(member["level"] for member in self.page("n1", "statusz")["jetstream"]["releases"]["members"] if member["name"] == "n1")
+
     def assert_level_is_held_by(self, older: list[str]) -> None:
         self.wait_releases(older)
-        obstacle = self.page("n1", "statusz")["jetstream"]["releases"]["upgrade"]["obstacle"]
+        releases = self.page("n1", "statusz")["jetstream"]["releases"]
+        self.assertEqual(releases["level"], LEVEL)
+        obstacle = releases["upgrade"]["obstacle"]
         for text in (obstacle, self.cluster_upgrade("n1", code=1)):
             self.assertCountEqual(re.findall(rf'"(\w+)" runs {re.escape(RELEASE)}', text), older, text)
 
@@ -62,7 +68,8 @@ class Upgrade(ReleaseCase):
         self.assertEqual(done.stdout.count(" 0 failed; read from n1, n2, n3"), 2)
         self.wait_releases(older=[])
         self.assertEqual("troupe cluster upgrade" in done.stdout, "upgrade" in self.page("n1", "statusz")["jetstream"]["releases"])
-        self.assertIn("protocol level 2 now", self.cluster_upgrade("n1", code=0))
+        level = self.own_level()
+        self.assertIn(f"protocol level {level}{' now' if level > LEVEL else ''}", self.cluster_upgrade("n1", code=0))
         self.add_stream(at="n1")
         self.wait_recovered()
         self.audit()
