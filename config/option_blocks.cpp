@@ -381,7 +381,7 @@ constexpr option_row blocks[] = {
     {"jetstream", "strict", boolean, "true", restart, built,
      "Refuse unknown fields in requests."},
     {"jetstream", "store_dir store storedir", text, "[temp]/nats/jetstream", restart, built,
-     "Directory."},
+     "Directory. Under systemd and in the image, a new store defaults to $STATE_DIRECTORY."},
     {"jetstream", "sync_interval sync", duration, "always", restart, built,
      "Maximum time until a message is synced to disk; always: sync before each PubAck."},
     {"jetstream", "leader_spread_delay", duration, "30s", live, built,

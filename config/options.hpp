@@ -149,7 +149,7 @@ struct server_options {
 
   // -- JetStream
   bool jetstream = false;
-  std::string store_dir; // empty: below the system's folder for temporary files
+  std::string store_dir; // empty: see jetstream::find_store_place
   jetstream_options js;
   std::map<std::string, std::string> default_js_domain; // account -> domain
 

@@ -23,6 +23,8 @@ COPY --from=build /src/build/release/troupe /usr/local/bin/troupe
 COPY deploy/healthcheck /usr/local/bin/troupe-healthcheck
 USER troupe
 WORKDIR /data
+# Without store_dir, a new store goes there.
+ENV STATE_DIRECTORY=/data
 # Clients, monitoring.
 EXPOSE 4222 8222
 # Failures do not count in the start period, in which a large store is recovered.

@@ -139,6 +139,10 @@ set_target_properties(disk_faults PROPERTIES PREFIX "" COMPILE_OPTIONS "" LINK_O
 add_library(wrong_clock MODULE wire/delays/wrong_clock.cpp)
 set_target_properties(wrong_clock PROPERTIES PREFIX "" COMPILE_OPTIONS "" LINK_OPTIONS "")
 
+# For service.addresses, likewise.
+add_library(no_addresses MODULE wire/delays/no_addresses.cpp)
+set_target_properties(no_addresses PROPERTIES PREFIX "" COMPILE_OPTIONS "" LINK_OPTIONS "")
+
 # For wire.levels: the server with the release of next_release.hpp.
 add_executable(troupe_next next_release.cpp)
 target_link_libraries(troupe_next PRIVATE troupe_main troupe_http)

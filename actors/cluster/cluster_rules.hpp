@@ -22,6 +22,7 @@ struct cluster_rules {
   tls_context_ptr tls; // nullptr: routes are in clear
   route_permissions_ptr permissions;
   bool migrates = false; // `jetstream.migrate`
+  bool has_gateways = false;
 };
 using cluster_rules_ptr = std::shared_ptr<const cluster_rules>;
 

@@ -138,8 +138,7 @@ void route_protocol::answered() {
 /// A private message from nats-server is a client's, unless a gateway may have brought it there,
 /// or a migration has asked for it.
 void route_protocol::deliver(const peer_op& message) {
-  if (is_private_subject(message.subject) && !core_.is_troupe()
-      && parts_.rules->topology.self.gateway_url.empty()
+  if (is_private_subject(message.subject) && !core_.is_troupe() && !parts_.rules->has_gateways
       && !(migration_ && message.subject.starts_with(migration_inbox_prefix)))
     return;
   if (migration_ && message.header_bytes > 0

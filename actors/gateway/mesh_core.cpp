@@ -98,7 +98,8 @@ void mesh_core::update_self() {
   std::set<std::string> urls;
   for (const peer_info& peer : peers_)
     if (!peer.lame_duck) add_urls(urls, {peer.gateway_url});
-  if (!leaving_ || urls.empty()) urls.insert(settings_.self.gateway_url);
+  const std::string& own = settings_.self.gateway_url;
+  if (!own.empty() && (!leaving_ || urls.empty())) urls.insert(own);
   peer_info next = settings_.self;
   next.gateway_urls.assign(urls.begin(), urls.end());
   if (std::exchange(self_, next).gateway_urls == next.gateway_urls) return;

@@ -98,7 +98,7 @@ void leaf_actor::update_info() {
   info.cluster = cluster_.name;
   if (info.port != 0 && !rules.options.no_advertise) {
     info.leafnode_urls = cluster_.peer_urls;
-    info.leafnode_urls.push_back(info.ip);
+    if (!info.ip.empty()) info.leafnode_urls.push_back(info.ip);
     info.ws_connect_urls = parts_.node->cluster()->websocket.all();
     // Servers behind a balancer share an address, and one more of them is no news.
     for (std::vector<std::string>* urls : {&info.leafnode_urls, &info.ws_connect_urls}) {

@@ -41,10 +41,12 @@ result<leaf_info> info_of(const server_info& client, const config::leaf_options&
   info.auth_required = info.info_on_connect = true;
   info.tls_required = own.tls.has_value();
   info.tls_verify = own.tls && own.tls->verify;
-  const std::vector<std::string> hosts = reachable_hosts(own.host, told_to::elsewhere);
-  info.host = hosts.empty() ? own.host : hosts.front();
   info.port = port;
-  if (!own.advertise.empty()) {
+  if (own.advertise.empty()) {
+    const std::optional<std::string> host = announced_host(own.host);
+    info.host = host.value_or(own.host);
+    if (!host) return info; // without `ip`
+  } else {
     const auto told = config::parse_advertise(own.advertise);
     if (!told)
       return error{errc::malformed, "Error setting leafnode INFO with LeafNode.Advertise value of "

@@ -122,15 +122,23 @@ void service_notify::stopping() {
 void service_notify::watch(const std::function<bool()>& is_alive,
                            const std::function<bool()>& is_leaving) {
   // Half of the span, as sd_watchdog_enabled(3) advises.
-  auto pause = std::max(watchdog_ / 2, std::chrono::microseconds{1000});
+  const auto pause = std::max(watchdog_ / 2, std::chrono::microseconds{1000});
+  // A probe that has waited in vain is repeated at once. This only paces those that fail at once.
+  const auto retry = std::min<std::chrono::microseconds>(pause, std::chrono::milliseconds{250});
+  bool was_alive = true;
   std::unique_lock lock(mutex_);
   while (!ended_) {
     lock.unlock();
+    const auto began = std::chrono::steady_clock::now();
     if (is_leaving()) stopping();
-    if (is_alive()) send("WATCHDOG=1");
-    else log::error("The node does not answer: no sign of life to the service manager");
+    const bool alive = is_alive();
+    if (alive) send("WATCHDOG=1");
+    if (alive && !was_alive) log::info("The node answers again");
+    if (!alive && was_alive)
+      log::error("The node does not answer: no sign of life to the service manager");
+    was_alive = alive;
     lock.lock();
-    wake_.wait_for(lock, pause, [this] { return ended_; });
+    wake_.wait_until(lock, began + (alive ? pause : retry), [this] { return ended_; });
   }
 }
 

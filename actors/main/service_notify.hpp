@@ -2,7 +2,7 @@
 //
 // One datagram per event to the socket named by $NOTIFY_SOCKET; without it nothing happens. With
 // $WATCHDOG_USEC a thread says WATCHDOG=1 twice in that span, but only after the node has answered:
-// a node that hangs goes silent and is restarted.
+// a node that hangs goes silent and is restarted. The thread keeps asking a node that is silent.
 #pragma once
 
 #include <chrono>

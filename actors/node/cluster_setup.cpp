@@ -88,6 +88,7 @@ result<cluster::cluster_rules> rules_of(const node_policy& policy, uint16_t port
   if (auto good = set_address(self, own, port); !good) return good.error();
   self.lnoc = self.lnocu = self.ln = true;
   self.gateway_url = others.gateway;
+  rules.has_gateways = o.gateway.port != 0;
   if (!others.leaf.empty()) self.leafnode_urls = {others.leaf};
   self.auth_required = !own.user.empty();
   if (own.tls) {

@@ -16,8 +16,8 @@ namespace troupe {
 early_stop::early_stop(std::stop_source stops) : stops_(std::move(stops)) {
   sigset_t ending;
   sigemptyset(&ending);
-  sigaddset(&ending, SIGINT);
-  sigaddset(&ending, SIGTERM);
+  for (const int signal : {SIGINT, SIGTERM, SIGUSR2})
+    sigaddset(&ending, signal);
   signals_ = ::signalfd(-1, &ending, SFD_NONBLOCK | SFD_CLOEXEC);
   over_ = ::eventfd(0, EFD_CLOEXEC);
   if (signals_ < 0 || over_ < 0) return;

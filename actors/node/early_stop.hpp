@@ -7,9 +7,10 @@
 
 namespace troupe {
 
-/// While it lives, SIGINT and SIGTERM request a stop. They stay pending, so that the node gets them
-/// too if it starts all the same. Signals must be blocked (block_signals). Without a descriptor or
-/// a thread for it the start waits to its end.
+/// While it lives, SIGINT, SIGTERM and SIGUSR2 (lame duck mode, as the service is stopped) request
+/// a stop. They stay pending, so that the node gets them too if it starts all the same. Signals
+/// must be blocked (block_signals). Without a descriptor or a thread for it the start waits to its
+/// end.
 class early_stop {
 public:
   explicit early_stop(std::stop_source stops);

@@ -26,10 +26,12 @@ result<peer_info> gateway_info(const node_policy& policy, const config::gateway_
   self.gateway_reply_prefix = self.gateway_interest_only = true;
   self.auth_required = !own.user.empty();
   self.tls_required = self.tls_verify = own.tls.has_value();
-  const std::vector<std::string> hosts = reachable_hosts(own.host, told_to::elsewhere);
-  self.host = hosts.empty() ? own.host : hosts.front();
   self.port = port;
-  if (!own.advertise.empty()) {
+  if (own.advertise.empty()) {
+    const std::optional<std::string> host = announced_host(own.host);
+    self.host = host.value_or(own.host);
+    if (!host) return self; // without `gateway_url`
+  } else {
     const auto address = config::parse_advertise(own.advertise);
     if (!address)
       return error{errc::malformed, "Error setting gateway INFO with Gateway.Advertise value of "
@@ -117,8 +119,9 @@ void gateway_service::announce(const config::server_options& options) const {
   const config::gateway_options own = config::gateway_with_defaults(options);
   log::info("Gateway name is {}", own.name);
   log::info("Listening for gateways connections on {}", join_host_port(own.host, port_));
-  if (own.advertise.empty()) log::info("Address for gateway {} is {}", go_quote(own.name), url());
-  else log::info("Advertise address for gateway {} is set to {}", go_quote(own.name), url());
+  if (!own.advertise.empty())
+    log::info("Advertise address for gateway {} is set to {}", go_quote(own.name), url());
+  else if (!url().empty()) log::info("Address for gateway {} is {}", go_quote(own.name), url());
   warn_of_insecure_gateways(own);
 }
 

@@ -38,23 +38,22 @@ using jetstream::node_phase;
 using jetstream::node_storage;
 
 /// An operator who swaps the binary must not take the missing streams for lost ones.
-void warn_of_unimported_streams(const node_storage& storage,
-                                const config::server_options& options) {
-  const std::string theirs = options.store_dir.empty() ? storage.path : storage.path + "/jetstream";
+void warn_of_unimported_streams(const node_storage& storage) {
+  const std::string &theirs = storage.place.nats_server_path, &ours = storage.place.path;
   storage::posix_file_system files{storage::file_access::read_only};
   const auto found = storage::find_unimported_streams(files, theirs, *storage.directory);
   if (!found) {
-    storage.watch->set_unimported({0, theirs, storage.path, found.error().context});
+    storage.watch->set_unimported({0, theirs, ours, found.error().context});
     return log::warn("JetStream: cannot tell whether the streams of nats-server are imported: {}",
                      found.error().context);
   }
   const std::size_t missing = found->size();
   if (missing == 0) return;
-  storage.watch->set_unimported({missing, theirs, storage.path, {}});
+  storage.watch->set_unimported({missing, theirs, ours, {}});
   log::error(
       "JetStream: {} streams of nats-server in \"{}\" are NOT served. Their files are untouched. "
       "To take them over, stop this server and run: troupe store import \"{}\"",
-      missing, theirs, storage.path);
+      missing, theirs, ours);
 }
 
 void log_store(const jetstream::manager_parts& parts) {
@@ -330,6 +329,7 @@ struct jetstream_service::engine {
   jetstream::meta_handle meta; // null: the node cannot join a JetStream cluster
   std::shared_ptr<jetstream::meta_board> board = std::make_shared<jetstream::meta_board>();
   std::string directory; // of the files, one level below store_dir
+  bool is_temporary = false;
   std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
   std::atomic<bool> finishing{false};
   std::shared_ptr<std::atomic<bool>> finished = std::make_shared<std::atomic<bool>>(false);
@@ -367,7 +367,7 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   }
   log::info("Starting JetStream");
   const bool is_real_disk = !storage->setup.disk;
-  if (is_real_disk) warn_of_unimported_streams(*storage, *env_.context->policy()->options);
+  if (is_real_disk) warn_of_unimported_streams(*storage);
   const auto operators = env_.operators.lock();
   std::set<std::string> owners;
   if (operators)
@@ -378,6 +378,7 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
     if (!operators->may_wait()) static_cast<void>(operators->fetch(account));
   auto made = std::make_shared<engine>();
   made->directory = storage->directory->path();
+  made->is_temporary = storage->place.is_temporary;
   made->parts = make_manager_parts(env_, std::move(storage));
   made->tools = plug_in_tools(env_, made->parts);
   if (made->parts.tools->cluster) made->meta = spawn_meta_of(env_, made->parts, made->board);
@@ -505,6 +506,7 @@ jetstream_service::report(const observe::jetstream_query& query) const {
   jetstream::api_front& front = *now->parts.front;
   all->uptime = std::chrono::steady_clock::now() - now->started;
   all->directory = now->directory;
+  all->is_temporary = now->is_temporary;
   if (now->meta) all->meta = now->board->read();
   if (const auto& cluster = now->parts.tools->cluster)
     jetstream::add_cluster(*all, query, *cluster);

@@ -76,6 +76,7 @@ struct jetstream_snapshot {
   std::uint64_t headroom = 0;        // bytes of a cluster node's volume that take no messages
   config::jetstream_options options; // with the limits in force, without keys
   std::string directory;
+  bool is_temporary = false; // a reboot, or a stop of the service, may empty `directory`
   api_statistics api;
   std::optional<meta_snapshot> meta;           // nothing: the node cannot join a JetStream cluster
   std::shared_ptr<const store_snapshot> store; // from the depth `statuses` on

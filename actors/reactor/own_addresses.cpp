@@ -5,8 +5,11 @@
 #include <net/if.h>
 #include <netinet/in.h>
 
+#include <cerrno>
 #include <memory>
+#include <system_error>
 
+#include "actors/observe/logger.hpp"
 #include "protocol/host_port.hpp"
 
 namespace troupe {
@@ -24,12 +27,17 @@ bool is_global(const in6_addr& at) {
          && !IN6_IS_ADDR_MULTICAST(&at);
 }
 
-} // namespace
-
-std::vector<std::string> reachable_hosts(const std::string& host, told_to whom) {
-  if (!is_every_address(host)) return {host};
+std::optional<std::vector<std::string>> list_hosts(const std::string& host, told_to whom) {
+  if (!is_every_address(host)) return std::vector{host};
   ifaddrs* found = nullptr;
-  if (::getifaddrs(&found) != 0) return {"127.0.0.1"};
+  if (::getifaddrs(&found) != 0) {
+    log::error(
+        "Cannot list the addresses of this machine ({}), so the listener on {} advertises "
+        "none. Allow AF_NETLINK in the service's RestrictAddressFamilies, or name an address "
+        "in client_advertise and in each advertise",
+        std::generic_category().message(errno), host);
+    return std::nullopt;
+  }
   const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> all(found, ::freeifaddrs);
   std::vector<std::string> hosts;
   for (const ifaddrs* i = all.get(); i != nullptr; i = i->ifa_next) {
@@ -51,6 +59,20 @@ std::vector<std::string> reachable_hosts(const std::string& host, told_to whom) 
     if (global || whom == told_to::anybody) hosts.emplace_back(text);
   }
   return hosts;
+}
+
+} // namespace
+
+std::vector<std::string> reachable_hosts(const std::string& host, told_to whom) {
+  if (auto hosts = list_hosts(host, whom)) return std::move(*hosts);
+  if (whom == told_to::anybody) return {"127.0.0.1"};
+  return {};
+}
+
+std::optional<std::string> announced_host(const std::string& host) {
+  const auto hosts = list_hosts(host, told_to::elsewhere);
+  if (!hosts) return std::nullopt;
+  return hosts->empty() ? host : hosts->front();
 }
 
 } // namespace troupe

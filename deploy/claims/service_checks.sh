@@ -3,6 +3,7 @@
 # The manual's statements about the service. claim.service runs this in the virtual machine.
 set -Eeuo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/client.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/cluster_checks.sh"
 grep -qF systemd.unit=claim.service /proc/cmdline || fail "this purges Troupe, and is for the guest of deploy/claims/systemd alone"
 
 export DEBIAN_FRONTEND=noninteractive
@@ -34,20 +35,21 @@ check_reload() {
   pid=$(property MainPID)
   sed -i 's/^max_payload:.*/max_payload: 2000/' $config
   systemctl reload troupe
-  eventually prints '"max_payload": ?2000,' page /varz
+  expect '"max_payload": ?2000,' page /varz
   sed -i 's/^max_payload:.*/max_payload: 3000/' $config
   troupe reload
   expect '"max_payload": ?3000,' page /varz
 
   eventually prints '^running$' property SubState
   sed -i 's/^max_payload:/max_paylod:/' $config
-  systemctl reload troupe
+  if systemctl reload troupe; then fail "systemctl reload hid the refusal of an unknown option"; fi
   eventually prints 'Failed to reload' journal
   if troupe reload; then fail "troupe reload accepted an unknown option"; fi
   expect '"max_payload": ?3000,' page /varz
   eventually prints '^running$' property SubState
   expect "^$pid$" property MainPID
   sed -i 's/^max_paylod:/max_payload:/' $config
+  systemctl reload troupe
 }
 
 check_broken_configuration() {
@@ -59,6 +61,19 @@ check_broken_configuration() {
   sed -i /no_such_option/d $config
   eventually prints '^running$' property SubState
   check_serving
+}
+
+check_default_store() {
+  echo 'jetstream: enabled' >>$config
+  systemctl restart troupe
+  expect '"created"' request '$JS.API.STREAM.CREATE.ORDERS' '{"name":"ORDERS","subjects":["orders"]}'
+  expect '"seq": ?1\b' request orders first
+  systemctl restart troupe
+  has_messages 1
+  systemctl stop troupe
+  rm -r /var/lib/troupe/troupe
+  sed -i /^jetstream:/d $config
+  systemctl start troupe
 }
 
 check_purge() {
@@ -148,9 +163,9 @@ check_notify_reload() {
 }
 
 trap 'echo "error: line $LINENO: $BASH_COMMAND" >&2' ERR
-trap 'journal --lines=60' EXIT
+trap 'journal --unit="troupe-n*" --lines=60' EXIT
 dpkg-query -W systemd
-for name in start reload broken_configuration purge upgrade watchdog crash stop other_store_folder notify_reload; do
+for name in start reload broken_configuration default_store purge upgrade watchdog crash stop other_store_folder notify_reload rolling_restart; do
   echo "== $name"
   "check_$name"
 done

@@ -339,6 +339,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: An operator JWT expires within 14 days"
           runbook_url: docs/troubleshooting.md#operator_expiring
+      - alert: TroupeTemporaryStore
+        expr: troupe_problems{kind="temporary_store"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Streams are stored in a temporary folder"
+          runbook_url: docs/troubleshooting.md#temporary_store
       - alert: TroupeStorageLow
         expr: troupe_problems{kind="storage_low"} > 0
         for: 1m

@@ -137,6 +137,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"operator_expiring", "warning", "",
      "Renew the JWT with `nsc edit operator --expiry` in time, put it into the configuration, then "
      "run `troupe reload`."},
+    {"temporary_store", "warning", "",
+     "Save the streams with `troupe backup`, set `store_dir` to a lasting folder or volume, "
+     "restart, and run `troupe restore`."},
     {"storage_low", "warning", "",
      "Give the largest streams `max_bytes` or `max_age`, or add space."},
     {"disk_slow", "warning", "",

@@ -60,6 +60,7 @@ enum class problem_kind : uint8_t {
   tls_failed,
   certificate_expiring,
   operator_expiring,
+  temporary_store,
   storage_low,
   disk_slow,
   stream_full,

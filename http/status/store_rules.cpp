@@ -74,6 +74,20 @@ finding import_finding(const observe::unimported_streams& streams) {
                                    streams.store_dir));
 }
 
+void check_temporary_store(const observe::jetstream_snapshot& all, std::vector<finding>& found) {
+  if (!all.is_temporary) return;
+  bool has_file_streams = all.storage > 0; // the list leaves out some followers
+  for (const observe::jetstream_account_snapshot& account : all.accounts)
+    for (const observe::stream_snapshot& stream : account.streams)
+      has_file_streams |= stream.info.config.storage == storage_type::file;
+  if (!has_file_streams) return;
+  found.push_back(store_finding(problem_kind::temporary_store,
+                                "Streams are stored in a temporary folder",
+                                "store_dir is not set, so they are in " + all.directory
+                                    + "; a reboot, or the end of the service or container, may "
+                                      "delete them"));
+}
+
 void check_syncs(const storage::sync_figures& syncs, std::vector<finding>& found) {
   constexpr auto window = storage::sync_figures::window;
   if (syncs.recent_busy * 2 < window || syncs.recent.mean() < slow_sync) return;
@@ -91,6 +105,7 @@ void check_syncs(const storage::sync_figures& syncs, std::vector<finding>& found
 void find_store_problems(const survey& node, std::vector<finding>& found) {
   if (!node.jetstream) return;
   if (node.jetstream->options.sync_interval.count() == 0) check_syncs(node.process.syncs, found);
+  check_temporary_store(*node.jetstream, found);
   if (!node.jetstream->store) return;
   const observe::store_snapshot& store = *node.jetstream->store;
   for (const observe::stream_loss& loss : store.losses)

@@ -55,7 +55,7 @@ mkdir dev/shm dev/pts dev/mqueue dev/hugepages
 mount -t devpts -o newinstance,ptmxmode=0666,mode=620 devpts dev/pts
 ln -s pts/ptmx dev/ptmx
 # Nothing of what the root folder starts, but the journal.
-rm -rf etc/systemd/system/* usr/lib/systemd/system/*.wants var/lib/man-db/auto-update
+rm -rf etc/systemd/system/* usr/lib/systemd/system/*.wants var/lib/man-db/auto-update usr/sbin/policy-rc.d
 printf '[Unit]\nDefaultDependencies=no\nWants=systemd-journald.service\n' >etc/systemd/system/quiet.target
 mkdir run/before run/changes
 mount --bind "$1"/upper run/changes

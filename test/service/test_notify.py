@@ -1,6 +1,8 @@
 """sd_notify: READY=1 when it listens, WATCHDOG=1 while it answers, STOPPING=1 when it ends."""
 
+import ctypes
 import os
+import pathlib
 import signal
 import socket
 import sys
@@ -26,6 +28,28 @@ def environment(**variables):
             os.environ.pop(k, None)
             if v is not None:
                 os.environ[k] = v
+
+
+@contextmanager
+def drivers_held(case, server):
+    """The threads of the reactors stand still, as in a call that blocks. The server's other threads go on."""
+    seize, interrupt, detach, any_thread = 0x4206, 0x4207, 17, 0x40000000
+    libc = ctypes.CDLL(None)
+
+    def ptrace(request, thread):
+        return libc.ptrace(ctypes.c_long(request), ctypes.c_long(thread), None, None) == 0
+
+    drivers = [int(task.name) for task in pathlib.Path(f"/proc/{server.pid}/task").iterdir() if (task / "comm").read_text() == "driver\n"]
+    case.assertTrue(drivers)
+    try:
+        for thread in drivers:
+            if not (ptrace(seize, thread) and ptrace(interrupt, thread)):
+                case.skipTest("ptrace is not allowed")
+            os.waitpid(thread, any_thread)
+        yield
+    finally:
+        for thread in drivers:
+            ptrace(detach, thread)
 
 
 class Manager:
@@ -106,6 +130,17 @@ class Notify(unittest.TestCase):
             pass
         server.signal(signal.SIGCONT)
         self.assertEqual(manager.receive(), ["WATCHDOG=1"])
+
+    def test_watchdog_asks_again_after_a_stall(self):
+        manager = Manager(self)
+        server = self.server(manager, WATCHDOG_USEC="16000000")
+        self.assertIn("READY=1", manager.receive())
+        self.assertEqual(manager.receive(), ["WATCHDOG=1"])
+        with drivers_held(self, server):
+            server.wait_log("The node does not answer", 30)
+            self.assertIsNone(manager.silent(0.1))
+        self.assertEqual(manager.receive(4), ["WATCHDOG=1"])  # and not after another 8 s
+        server.wait_log("The node answers again")
 
     def test_watchdog_of_another_process(self):
         manager = Manager(self)

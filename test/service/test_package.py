@@ -138,6 +138,29 @@ class Package(unittest.TestCase):
         machine.run("dpkg", "--purge", "troupe")
         self.assertEqual(changes(machine) - before, {"/var/lib/troupe/mine"})
 
+    def test_a_refused_reload_fails(self) -> None:
+        machine = self.machine()
+        machine.run("bash", "-e", "-c", "dpkg --install /mnt/first.deb; systemctl start troupe; systemctl reload troupe")
+        machine.run("bash", "-c", "echo 'no_such_option: 1' >>/etc/troupe/troupe.conf")
+        self.assertNotEqual(machine.run("systemctl", "reload", "troupe", check=False).returncode, 0)
+        wait_until(lambda: "no_such_option" in machine.run("journalctl", "-u", "troupe").stdout, "the reason in the journal")
+        self.publish_and_read(machine)
+
+    def test_policy_holds_back_the_restart(self) -> None:
+        machine = self.machine()
+        machine.run("bash", "-e", "-c", "dpkg --install /mnt/first.deb; systemctl start troupe; cd /usr/sbin;"
+                                        "printf '#!/bin/sh\\nexit 101\\n' >policy-rc.d; chmod +x policy-rc.d")
+        first = machine.run("systemctl", "show", "--property=MainPID", "troupe").stdout
+        machine.run("dpkg", "--install", "/mnt/next.deb")
+        self.assertEqual(machine.run("systemctl", "show", "--property=MainPID", "troupe").stdout, first)
+
+    def test_installation_after_a_purge_that_left_the_group(self) -> None:
+        machine = self.machine()
+        machine.run("bash", "-e", "-c", "dpkg --install /mnt/first.deb; usermod -aG troupe nobody; dpkg --purge troupe")
+        machine.run("bash", "-c", "getent group troupe && ! getent passwd troupe")
+        machine.run("bash", "-e", "-c", "dpkg --install /mnt/first.deb; systemctl start troupe")
+        self.publish_and_read(machine)
+
     def test_python_is_only_recommended(self) -> None:
         """Release 0.1.0 needed none, and `dpkg -i` over it fetches nothing."""
         named = [field for field in ("Pre-Depends", "Depends", "Recommends")

@@ -49,7 +49,8 @@ class Unit(unittest.TestCase):
         self.assertGreater(self.seconds(self.value("TimeoutStopSec")), lame_duck)
         self.assertEqual(self.value("Type"), "notify")
         self.assertEqual(self.value("KillSignal"), "SIGUSR2")
-        self.assertEqual(self.value("ExecReload"), "/bin/sh -c 'kill -HUP ${MAINPID}'")
+        self.assertEqual(self.value("ExecReload"), "/usr/local/bin/troupe reload $MAINPID")
+        self.assertIn("AF_NETLINK", self.value("RestrictAddressFamilies").split())
         most = re.search(r"^max_connections: (\d+)K", conf, re.M)
         self.assertGreater(int(self.value("LimitNOFILE")), 1000 * int(most.group(1)))
 

@@ -145,14 +145,20 @@ class SilentResponder(WireCase):
         self.stapled = self.plain + "ocsp { mode: always }\n"
         self.responder.hold = threading.Event()
 
-    def ends_soon(self, process):
+    def ends_soon(self, process, number=signal.SIGTERM):
         wait_until(self.responder.count, "a question to the responder")
         began = time.monotonic()
-        process.send_signal(signal.SIGTERM)
+        process.send_signal(number)
         self.assertEqual(process.wait(DEADLINE), 0)
         self.assertLess(time.monotonic() - began, DEADLINE / 5)
 
     def test_a_start(self):
+        self.stop_a_start(signal.SIGTERM)
+
+    def test_a_start_by_the_signal_of_the_service(self):
+        self.stop_a_start(signal.SIGUSR2)
+
+    def stop_a_start(self, number):
         port = free_port()
         with tempfile.NamedTemporaryFile("w", suffix=".conf") as config:
             config.write(self.stapled)
@@ -164,7 +170,7 @@ class SilentResponder(WireCase):
             # Until it is ready nobody gets a connection that says nothing.
             with self.assertRaises(ConnectionRefusedError):
                 socket.create_connection(("127.0.0.1", port))
-            self.ends_soon(process)
+            self.ends_soon(process, number)
             log = process.communicate()[1]
         self.assertIn("Stopped before the server was ready", log)
         self.assertNotIn("[FTL]", log)

@@ -191,7 +191,7 @@ void account_switch::apply_limits() {
   config::jetstream_options next = options->js;
   if (next.max_memory < 0) next.max_memory = default_max_memory();
   if (next.max_storage < 0)
-    next.max_storage = default_max_storage(parts_.storage->path, catalog_.usage->disk.used);
+    next.max_storage = default_max_storage(parts_.storage->place.path, catalog_.usage->disk.used);
   catalog_.usage->memory.limit = next.max_memory;
   catalog_.usage->disk.limit = next.max_storage;
   const std::lock_guard lock(catalog_.mutex);

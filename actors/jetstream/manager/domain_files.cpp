@@ -51,7 +51,8 @@ result<void> check_store_owner(node_storage& store, const std::string& server_na
   const std::string fault = foreign_store_text(found ? found->catalog : none, store.members,
                                                raft::node_id{identity.node}, server_name);
   if (fault.empty()) return {};
-  return error{errc::unavailable, "JetStream: the store in " + go_quote(store.path) + ' ' + fault};
+  return error{errc::unavailable,
+               "JetStream: the store in " + go_quote(store.place.path) + ' ' + fault};
 }
 
 order_outcome domain_files::carry_out(const local_order& order) {

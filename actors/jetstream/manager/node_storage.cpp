@@ -21,15 +21,6 @@ constexpr std::size_t descriptors_per_lane = 8;
 constexpr std::size_t most_reads_waiting = std::size_t{64} * 1024;
 constexpr const char* removed_file = "/removed";
 
-std::string store_path_of(const config::server_options& o) {
-  if (!o.store_dir.empty()) return o.store_dir;
-  log::warn("Temporary storage directory used, data could be lost on system reboot: set store_dir");
-  std::error_code ignored;
-  const auto temporary = std::filesystem::temp_directory_path(ignored);
-  return ((temporary.empty() ? std::filesystem::path("/tmp") : temporary) / "nats" / "jetstream")
-      .string();
-}
-
 result<void> check_directories(const std::string& store_dir) {
   std::error_code ignored;
   for (const std::string& path : {store_dir, store_dir + "/troupe"})
@@ -101,20 +92,22 @@ storage::store_keys store_keys_of(const config::jetstream_options& options) {
 
 result<std::shared_ptr<node_storage>> node_storage::open(const config::server_options& options,
                                                          const storage_setup& setup) {
+  auto place = find_store_place(options.store_dir);
+  if (!place) return place.error();
   auto out = std::make_shared<node_storage>();
-  out->path = store_path_of(options);
+  out->place = std::move(*place);
   out->setup = setup;
   out->keys = store_keys_of(options.js);
   out->disk = setup.disk;
   std::size_t descriptors = storage::ample_descriptors;
   std::shared_ptr<storage::posix_file_system> posix;
   if (!setup.disk) {
-    if (auto ok = check_directories(out->path); !ok) return ok.error();
+    if (auto ok = check_directories(out->place.path); !ok) return ok.error();
     out->disk = posix = std::make_shared<storage::posix_file_system>();
     descriptors = out->descriptors.emplace(descriptors).size();
     posix->set_descriptors(descriptors);
   }
-  auto directory = storage::store_directory::open(*out->disk, out->path, out->keys);
+  auto directory = storage::store_directory::open(*out->disk, out->place.path, out->keys);
   if (!directory) return error{directory.error().code, "JetStream: " + directory.error().context};
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
@@ -132,7 +125,7 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   if (out->disk->sync_directory(out->directory->path()) && posix && !posix->syncs_directories())
     log::warn("JetStream: the file system of \"{}\" cannot sync folders, so a power cut may take "
               "new files with it",
-              out->path);
+              out->place.path);
   out->commits =
       std::make_unique<commit_thread>(*out->journal, *out->reserve, out->disk_space,
                                       std::max<std::size_t>(descriptors / descriptors_per_lane, 1));

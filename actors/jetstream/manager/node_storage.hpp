@@ -8,6 +8,7 @@
 #include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/commit/commit_thread.hpp"
 #include "actors/jetstream/manager/storage_setup.hpp"
+#include "actors/jetstream/manager/store_place.hpp"
 #include "actors/reactor/descriptor_reserve.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
@@ -34,7 +35,7 @@ struct node_storage {
   result<void> mark_removed() const;
 
   storage_setup setup;
-  std::string path; // store_dir
+  store_place place;
   storage::store_keys keys;
   std::optional<descriptor_reserve> descriptors;
   space_meter disk_space, memory_space;

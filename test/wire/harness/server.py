@@ -23,6 +23,8 @@ __all__ = ["DEADLINE", "Server", "Timeout", "default_deadline", "die_with_parent
            "run_binary", "server_binary", "wait_until"]
 
 DEADLINE = float(os.environ.get("WIRE_DEADLINE", "10"))
+for _name in ("STATE_DIRECTORY", "INVOCATION_ID"):  # of a service that runs the tests: they would move the default store
+    os.environ.pop(_name, None)
 
 
 @functools.lru_cache(maxsize=None)
