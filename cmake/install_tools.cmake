@@ -9,7 +9,9 @@ set(tools cluster faults rolling-upgrade)
 
 # The place of a file or folder of the tree below the prefix; empty if it is not installed.
 function(installed_path path result)
-  if(path MATCHES "^(README[.]md|docs(/.*)?|bench/(README[.]md|[^/]*[.]svg))$")
+  if(path MATCHES "^docs/(architecture[.]md|internals(/.*)?)$") # for developers
+    set(${result} "" PARENT_SCOPE)
+  elseif(path MATCHES "^(README[.]md|docs(/.*)?|bench/(README[.]md|[^/]*[.]svg))$")
     set(${result} "share/doc/troupe/${path}" PARENT_SCOPE)
   elseif(path MATCHES "^deploy/(troupe[.]conf|(examples|helm|observe|scenarios)(/.*)?)$")
     set(${result} "share/troupe/${CMAKE_MATCH_1}" PARENT_SCOPE)
@@ -54,6 +56,8 @@ function(installed_text page installed_folder result)
   # Commands at a prompt get the installed names; prose may well speak of a checkout.
   list(JOIN tools "|" any_tool)
   string(REGEX REPLACE "(\n[$] |\n[$] [^\n]* )([.]/)?deploy/(${any_tool})" "\\1troupe-\\3" text "${text}${rest}")
+  string(REGEX REPLACE "(\n[$] )[.]/deploy/run( --quick)?" "\\1troupe -m 8222" text "${text}")
+  string(REGEX REPLACE "(\n[$] [^\n]* )build/(release|quick)/troupe" "\\1troupe" text "${text}")
   set(${result} "${text}" PARENT_SCOPE)
 endfunction()
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::string_view intro = R"(# Configuration
 
-All options of the configuration file. `troupe --help_config` generates this page from the server's option table.
+All options of the configuration file. This page is generated from the server's option table, as is `troupe --help_config`.
 
 The grammar is the NATS server's: `name: value`, `name = value` or `name value`; `{ }` around maps, `[ ]` around
 lists; commas or new lines between entries; `#` and `//` start comments; `$NAME` for a key defined above or an
@@ -27,7 +27,7 @@ environment variable. Names do not depend on case. Plain JSON is fine too.
   `"host:port"`.
 - **Reload**: `live` takes effect when the file is read again (SIGHUP, `troupe --signal reload`); `restart` makes a
   reload that changes it fail as a whole, and nothing changes. Some `live` options allow only certain changes.
-- **State**: `works`; `not yet`: accepted with a warning and without effect; `not yet, refused`: it should protect
+- **State**, unless the option `works`: `not yet`: accepted with a warning and without effect; `not yet, refused`: it should protect
   something, so the server does not start with it (`--allow_unsupported` starts it UNPROTECTED); `refused`: always an
   error; `no effect`: accepted and ignored, because Troupe does not need it.
 
@@ -128,20 +128,34 @@ std::string nested_text(std::string_view nested) {
   return std::string(each ? " Any names, each as in [" : " See [") + block_paths(block).front() + "](#" + block + ").";
 }
 
-std::string row_text(const option_row& row) {
+/// The bounds and the state as sentences, where there is something to say.
+std::string remarks_text(const option_row& row) {
+  std::string out;
+  if (const std::string bounds = bounds_text(row); !bounds.empty()) out += " Range: " + bounds + ".";
+  if (row.state != support::built) out += " State: " + std::string(state_text(row.state)) + ".";
+  return out;
+}
+
+std::string row_text(const option_row& row, page_layout layout) {
   std::string doc(row.doc);
   for (auto at = doc.find_first_of("|<"); at != std::string::npos;
        at = doc.find_first_of("|<", at + 2))
     doc.insert(at, "\\"); // they would end a cell, or begin a tag
   auto fallback = row.default_text.empty() ? std::string{} : code(row.default_text);
+  const std::string reload = row.reload == apply::live ? "live" : "restart";
+  const std::string middle =
+      layout == page_layout::manual
+          ? reload + " | " + doc + remarks_text(row)
+          : bounds_text(row) + " | " + reload + " | " + std::string(state_text(row.state)) + " | " + doc;
   return "| " + names_text(row.names) + " | " + std::string(type_text(row.type)) + " | " + fallback
-         + " | " + bounds_text(row) + " | " + (row.reload == apply::live ? "live" : "restart")
-         + " | " + std::string(state_text(row.state)) + " | " + doc
-         + (row.state == support::refused ? "" : nested_text(row.nested)) + " |\n";
+         + " | " + middle + (row.state == support::refused ? "" : nested_text(row.nested)) + " |\n";
 }
 
-constexpr std::string_view table_head =
-    "| option | type | default | bounds | reload | state | |\n|---|---|---|---|---|---|---|\n";
+std::string_view table_head(page_layout layout) {
+  return layout == page_layout::manual
+             ? "| option | type | default | reload | |\n|---|---|---|---|---|\n"
+             : "| option | type | default | bounds | reload | state | |\n|---|---|---|---|---|---|---|\n";
+}
 
 /// The block's first path as a heading, then its others. Links use the table's name of the block.
 std::string block_head(std::string_view block) {
@@ -155,19 +169,19 @@ std::string block_head(std::string_view block) {
 
 } // namespace
 
-std::string reference_page() {
+std::string reference_page(page_layout layout) {
   std::string out(intro);
-  out += "\n## Top level\n\n" + std::string(table_head);
+  out += "\n## Top level\n\n" + std::string(table_head(layout));
   for (auto& row : top_level_options())
-    out += row_text(row);
+    out += row_text(row, layout);
   std::vector<std::string_view> blocks;
   for (auto& row : block_options())
     if (std::find(blocks.begin(), blocks.end(), row.block) == blocks.end())
       blocks.push_back(row.block);
   for (auto block : blocks) {
-    out += block_head(block) + std::string(table_head);
+    out += block_head(block) + std::string(table_head(layout));
     for (auto& row : block_options())
-      if (row.block == block) out += row_text(row);
+      if (row.block == block) out += row_text(row, layout);
   }
   return out;
 }

@@ -1,6 +1,6 @@
 // Judges a message of a user with roles: its subject, its reply subject, its headers, and the body
-// of a JetStream call. It refuses all that its tables lack; docs/reference/role-rights.md lists
-// them.
+// of a JetStream call. It refuses all that its tables lack; docs/guides/roles.md has the
+// rights.
 //
 // The caller maps the subject first, and checks it against the user's `permissions` too.
 // Pure, and safe on any bytes. A body is parsed only within the API's bounds.

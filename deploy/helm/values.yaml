@@ -1,4 +1,4 @@
-# Three Troupe nodes with replicated JetStream, for the chart nats/nats. docs/guides/kubernetes.md has the steps.
+# Three Troupe nodes with replicated JetStream, for the chart nats/nats. docs/guides/container.md has the steps.
 container:
   image:
     fullImageName: registry.example/troupe:latest   # yours, built from deploy/Dockerfile

@@ -1,4 +1,4 @@
-// The bounds that keep one call of the API short; docs/reference/jetstream-accounts.md states them.
+// The bounds that keep one call of the API short; docs/reference/limits.md states them.
 // They hold for requests: a stored stream or consumer beyond them opens. A `size_factor` is the
 // option `request_size_factor`, which multiplies them.
 //

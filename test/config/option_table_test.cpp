@@ -114,12 +114,12 @@ TEST_CASE("option paths: each key on the way to an option is one that a file may
 
 TEST_CASE("reference page: docs/reference/configuration.md is what the table says", "[config]") {
   auto path = troupe::test::data_path("docs/reference/configuration.md");
-  if (std::getenv("TROUPE_GOLDEN")) std::ofstream(path) << reference_page();
+  if (std::getenv("TROUPE_GOLDEN")) std::ofstream(path) << reference_page(page_layout::manual);
   std::ifstream in(path);
   std::stringstream text;
   text << in.rdbuf();
-  INFO("the table has changed: build/dev/troupe --help_config > docs/reference/configuration.md");
-  CHECK((text.str() == reference_page()));
+  INFO("the table has changed: TROUPE_GOLDEN=1 ./deploy/test --dev 'reference page' writes the page");
+  CHECK((text.str() == reference_page(page_layout::manual)));
 }
 
 TEST_CASE("option table: every built option of the top level, given another value, is in force",

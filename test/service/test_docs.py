@@ -1,7 +1,7 @@
 """README.md and the pages of docs/ say what happens: their `console` blocks are run, and must print what they show.
 
 A block that begins with a comment naming a file (`# my.conf`) is that file. Every document gets a node and a folder of
-its own, and another node where it says `troupe -c my.conf`; what it exports holds for all that follows. Clocks and durations may differ, `...` stands for anything, on a line or as one for any number of lines.
+its own, and another node where it says `troupe -c my.conf` or `./deploy/run`; what it exports holds for all that follows. Clocks and durations may differ, `...` stands for anything, on a line or as one for any number of lines.
 The installed tools are in PATH, and their prefix stands for /usr. `troupe-cluster` and `deploy/cluster` start their nodes on free ports,
 which then stand for 4222 and up. `wait` waits for the commands that end with `&`.
 A document that says `troupe -c my.conf &` runs its own nodes: its files get free ports for those of 127.0.0.1.
@@ -33,8 +33,9 @@ FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
 STAYS = re.compile(r"nats (sub|reply) |mosquitto_sub (?!.* -c )")  # with a session (-c), its messages wait for it
 CLUSTER = re.compile(r"((\./)?deploy/|troupe-)cluster( start)?($| -(?!-?h))")
 NODE = re.compile(r"\S*troupe -c (\S+\.conf)$")
+RUN = re.compile(r"\./deploy/run(?: --quick)?(.*)")
 OWN_NODE = re.compile(r"^\$ troupe -c \S+\.conf &$", re.M)
-PORT = re.compile(r"(?<=127\.0\.0\.1[: ])[468]22\d\b")
+PORT = re.compile(r"(?<=127\.0\.0\.1[: /])[468]22\d\b")
 
 
 def commands(block):
@@ -108,7 +109,7 @@ class Document:
         return printed
 
     def local(self, command):
-        command = command.replace("build/release/troupe", "troupe")
+        command = re.sub(r"build/(release|quick)/troupe", "troupe", command)
         command = re.sub(r"(?<![\w./])(\./)?deploy/", f"{ROOT}/deploy/", command)
         command = re.sub(r"/usr(?=/(bin|share|share/doc)/troupe)", str(self.prefix), command)
         command = command.replace("-p 1883", f"-p {self.ports.get('1883', 1883)}")
@@ -133,7 +134,7 @@ class Document:
         wait_until(lambda: self.subscriptions() > before, f"{command} to subscribe", 30)
 
     def there_is(self, program):
-        return program in ("export", "for", "wait") or shutil.which(program, path=self.env["PATH"])
+        return program in ("exec", "export", "for", "wait") or shutil.which(program, path=self.env["PATH"])
 
     def run(self):
         """How many commands were run."""
@@ -164,6 +165,8 @@ class Document:
                 elif NODE.match(command):
                     self.end_waiting()
                     self.serve("-c", NODE.match(command)[1])
+                elif RUN.match(command):
+                    self.serve(*shlex.split(RUN.match(command)[1]))
                 elif STAYS.match(command):
                     self.wait_for_subscription(command, shown)
                 else:
@@ -199,8 +202,9 @@ class Documents(unittest.TestCase):
                 ran[name] = Document(self, path, prefix).run()
             self.doCleanups()  # its nodes would take CPU from those of the next document
         print(ran, file=sys.stderr)
-        guides = ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "mqtt")
-        for job in (*(f"guides/{name}" for name in guides), "reference/mqtt-sessions", "troubleshooting"):
+        guides = ("getting-started", "install", "running", "secure", "clusters", "observe", "rolling-upgrade", "mqtt",
+                  "three-nodes", "replicas", "jobs", "backup")
+        for job in (*(f"guides/{name}" for name in guides), "troubleshooting"):
             self.assertGreater(ran.get(f"docs/{job}.md", 0), 0, job)
 
     def test_every_page_of_the_monitor_is_described(self):

@@ -72,8 +72,10 @@ class Installed(unittest.TestCase):
         self.assertEqual([(page, target) for page in self.prefix.rglob("*.md") for target in links(page) if target not in self.files], [])
 
     def test_links_to_installed_files_stay_links(self) -> None:
-        for page in TREE.glob("docs/**/*.md"):
-            expected = {self.manual / target.relative_to(TREE) for target in links(page) if target.is_relative_to(TREE / "docs")}
+        internal = {TREE / "docs/architecture.md", *TREE.glob("docs/internals/*")}
+        self.assertEqual([page for page in internal if self.manual / page.relative_to(TREE) in self.files], [])
+        for page in set(TREE.glob("docs/**/*.md")) - internal:
+            expected = {self.manual / target.relative_to(TREE) for target in set(links(page)) - internal if target.is_relative_to(TREE / "docs")}
             self.assertLessEqual(expected, set(links(self.manual / page.relative_to(TREE))), page)
         self.assertIn(self.manual / "docs/troubleshooting.md", links(self.prefix / "share/troupe/observe/README.md"))
 

@@ -64,6 +64,7 @@ class Layout(Rules):
         folders = {f for f in folders if f.split("/")[0] in tree.CODE_FOLDERS + ("deploy", "docs")}
         # Below test/x the folders mirror the code's; bench has one page.
         folders = {f for f in folders if f.count("/") <= {"test": 1, "bench": 0}.get(f.split("/")[0], 9)}
+        folders -= {"docs/guides", "docs/reference"}  # docs/README.md lists their pages
         silent = [f for f in sorted(folders) if not has_readme(f)
                   and any(os.path.dirname(p) == f and tree.suffix(p) in (".cpp", ".hpp", ".py", ".js", ".mjs", ".md")
                           for p in tree.files())]

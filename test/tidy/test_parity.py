@@ -7,9 +7,15 @@ import unittest
 import tree
 from rules import Rules
 
-# The messages, alert rules and shipped files of release 0.1.0 name these pages; the last one specifies its stores.
-MOVED = {f"docs/{name}.md" for name in ("cluster-tools", "jetstream-faults", "kubernetes", "moving-from-nats-server", "regions",
-                                        "replicas", "rolling-upgrade", "systemd", "storage-format")}
+# The messages, alert rules and shipped files of earlier releases name these pages. Each forwards to the one beside it.
+MOVED = {f"docs/{old}.md": f"docs/{new}.md" for old, new in {
+    # 0.1.0; the last one specifies its stores
+    "cluster-tools": "guides/faults", "jetstream-faults": "guides/faults", "kubernetes": "guides/container",
+    "moving-from-nats-server": "guides/moving-from-nats-server", "regions": "guides/regions", "replicas": "guides/replicas",
+    "rolling-upgrade": "guides/rolling-upgrade", "systemd": "guides/install", "storage-format": "internals/storage-format",
+    # 0.2.0
+    "guides/cluster-tools": "guides/faults", "guides/jetstream-faults": "guides/faults", "guides/kubernetes": "guides/container",
+    "guides/systemd": "guides/install"}.items()}
 PARTS = ("docs/guides", "docs/reference", "docs/internals")
 
 
@@ -57,17 +63,15 @@ class Manual(Rules):
 
     def test_the_indexes_lead_to_every_page(self):
         self.assertIn("docs/README.md", dict(links("README.md")))
-        listed = set(dict(links("docs/README.md")))
-        for index in listed & {f"{part}/README.md" for part in PARTS}:
-            listed |= set(dict(links(index)))
+        listed = set(dict(links("docs/README.md") + links("docs/internals/README.md")))
         manual = {page.relative_to(tree.ROOT).as_posix() for page in tree.ROOT.glob("docs/**/*.md")}
-        self.none(manual - listed - MOVED - {"docs/README.md"}, "link it from docs/README.md or from its folder's README")
+        self.none(manual - listed - MOVED.keys() - {"docs/README.md"}, "link it from docs/README.md or from docs/internals/README.md")
 
     def test_pages_that_a_release_names_forward_to_their_new_place(self):
-        for page in MOVED:
+        for page, place in MOVED.items():
             with self.subTest(page):
                 self.assertEqual(len(tree.read(page).splitlines()), 3)
-                self.assertIn(links(page)[0][0], [f"{part}/{os.path.basename(page)}" for part in PARTS])
+                self.assertEqual(links(page)[0][0], place)
                 if page.endswith("/replicas.md"):
                     self.assertIn("watching-it", anchors(page))
 
@@ -79,10 +83,9 @@ class Manual(Rules):
         self.none(set(first_table("README.md")) - set(first_table("bench/README.md")), "not among the first rows of bench/README.md")
 
     def test_features_names_the_blocks_that_are_not_built(self):
-        states = [found for section in tree.read("docs/reference/configuration.md").split("\n## ") if "| works |" in section
-                  for found in re.findall(r"^\| `(\w+)`[^|]*\| map \|.*\| (works|not yet).*See \[\1\]", section, re.M)]
-        self.assertTrue(states)
-        blocks = [block for block, state in states if state == "not yet"]
+        rows = re.findall(r"^\| `(\w+)`[^|]*\| map \|(.*) See \[\1\]", tree.read("docs/reference/configuration.md"), re.M)
+        self.assertTrue(rows)
+        blocks = [block for block, text in rows if "State: not yet" in text]
         missing = prose("docs/reference/features.md").split("## Not built")[1].split("\n## ")[0].lower()
         self.none([block for block in blocks if block not in missing], "docs/reference/features.md does not list it as not built")
 

@@ -1,4 +1,4 @@
-"""The files of docs/guides/topologies.md and docs/guides/clusters.md, on free ports, do what these pages say."""
+"""The files of docs/guides/clusters.md, on free ports, do what the page says."""
 
 import collections
 import itertools
@@ -10,20 +10,22 @@ from harness import Server, free_port
 from harness.cluster_case import ClusterCase
 from harness.jetstream import Asker
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/guides"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/guides/clusters.md"
 LOGIN = {"user": "app", "pass": "change-me"}
 
 
 class Page(ClusterCase):
-    def servers_of(self, page: str) -> list[Server]:
-        """One for each file of the page that has a listener."""
+    def servers_of(self, heading: str) -> list[Server]:
+        """One for each file under the heading that has a listener."""
         ports: dict[str, int] = collections.defaultdict(free_port)
-        text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), (DOCS / page).read_text(encoding="utf-8"))
+        text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), PAGE.read_text(encoding="utf-8"))
         files = dict(re.findall(r"```conf\n# (\S+)\n(.*?)```", text, re.DOTALL))
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name, content in files.items():
             (folder / name).write_text(content, encoding="utf-8")
-        return [self.start("-c", str(folder / name)) for name, content in files.items() if "listen:" in content]
+        section = text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+        names = [name for name, content in files.items() if f"# {name}\n" in section and "listen:" in content]
+        return [self.start("-c", str(folder / name)) for name in names]
 
     def connect_all(self, servers: list[Server]) -> None:
         clients = [self.client(server, **LOGIN) for server in servers]
@@ -31,12 +33,12 @@ class Page(ClusterCase):
             self.reaches(sender, receiver, f"pair.{i}")
 
     def test_each_server_reaches_each_other(self) -> None:
-        servers = self.servers_of("topologies.md")
+        servers = self.servers_of("Routes, gateways and leaf nodes")
         self.assertEqual(len(servers), 5)
         self.connect_all(servers)
 
     def test_all_servers_of_the_cluster_use_the_streams_of_one(self) -> None:
-        servers = self.servers_of("clusters.md")
+        servers = self.servers_of("JetStream")
         self.connect_all(servers)
         self.assertEqual(["Starting JetStream" in server.log() for server in servers], [True, False, False])
         second = Asker(self, servers[1], **LOGIN)

@@ -1,4 +1,4 @@
-"""Scenario files: which nodes, which load, which faults when, and what is expected. docs/guides/cluster-tools.md describes them."""
+"""Scenario files: which nodes, which load, which faults when, and what is expected. docs/guides/faults.md describes them."""
 
 import codecs
 import re
@@ -214,7 +214,7 @@ def parse_file(path: str) -> dict[str, Any]:
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as e:
         raise Problem(f"{plain(path)} is no TOML: {plain(str(e))}") from None
     if not table:
-        raise Problem(f"{plain(path)} is empty: {manual('docs/guides/cluster-tools.md')} has an example")
+        raise Problem(f"{plain(path)} is empty: {manual('docs/guides/faults.md')} has an example")
     return table
 
 
