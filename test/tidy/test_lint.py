@@ -97,12 +97,12 @@ class Lint(Rules):
     def test_clang_tidy(self) -> None:
         tool = clang("clang-tidy")
         ours = [f for f in cpp() if not f.startswith("test/")]
-        folders = sorted({unit_of(f) for f in ours})
+        folders = sorted({unit_of(f) for f in ours if tree.suffix(f) == ".cpp"})
         stamps = Stamps("clang-tidy")
 
         def complaint(folder: str) -> str:
             """Its new sources as one unit: most of the time goes into what they include."""
-            sources = [f for f in ours if unit_of(f) == folder and tree.suffix(f) == ".cpp"]
+            sources = [f for f in ours if tree.suffix(f) == ".cpp" and unit_of(f) == folder]
             read = {".clang-tidy"}.union(*map(closure, sources))
             judged = "/(" + "|".join(re.escape(f) for f in ours if f in read) + ")$"
             options = ["--quiet", "--config-file=.clang-tidy", "--warnings-as-errors=*",
