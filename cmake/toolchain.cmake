@@ -30,8 +30,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(TROUPE_LESS_MEMORY --param=ggc-min-heapsize=800000 --param=ggc-min-expand=25)
 endif()
 # clang's quick code generator takes a third less time. Inlining only what makes the code smaller halves the rest.
-set(TROUPE_QUICK_CLANG "SHELL:-mllvm -fast-isel" "SHELL:-mllvm -optimize-regalloc=0" "SHELL:-mllvm -inline-threshold=0"
-    "SHELL:-mllvm -inlinehint-threshold=0" -fno-unroll-loops)
+# Debian 13's ccache parts a plain -mllvm from its argument.
+set(TROUPE_QUICK_CLANG -fast-isel -optimize-regalloc=0 -inline-threshold=0 -inlinehint-threshold=0)
+list(TRANSFORM TROUPE_QUICK_CLANG PREPEND "SHELL:-Xclang -mllvm -Xclang ")
+list(APPEND TROUPE_QUICK_CLANG -fno-unroll-loops)
 if(TROUPE_SANITIZE)
   add_compile_options(-fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer -g1)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
