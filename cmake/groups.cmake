@@ -1,5 +1,5 @@
 # The units of a release, quick or sanitizer build. Each unit instantiates the templates of CAF and of the standard library again, so
-# folders that use the same ones share a unit. The compiler has to stay below 2 GiB for each.
+# folders that use the same ones share a unit. The compiler has to stay below 2.2 GiB for each.
 #
 # A folder that no group names belongs to the group of its parent folder. A group lies within one library or program.
 # Ninja starts a library's units in this order: the longest first, so that no core idles at the end.

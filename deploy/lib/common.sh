@@ -16,7 +16,7 @@ source "$root/deploy/lib/packages.sh"
 # Objects are shared between build folders and clones.
 export CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
 
-# One job per core, as far as the memory of the machine or container has 1.9 GiB for each compiler.
+# default_jobs MIB: one job per core, as far as the memory of the machine or container has that much for each compiler.
 default_jobs() {
   local bytes limit file fitting cores
   bytes=$(($(getconf _PHYS_PAGES) * $(getconf PAGE_SIZE)))
@@ -24,14 +24,14 @@ default_jobs() {
     limit=$(cat "$file" 2>/dev/null) || continue
     if [[ $limit =~ ^[0-9]+$ ]] && ((limit < bytes)); then bytes=$limit; fi
   done
-  fitting=$((bytes / (1945 << 20))) cores=$(nproc)
+  fitting=$((bytes / ($1 << 20))) cores=$(nproc)
   echo $((fitting < 1 ? 1 : fitting < cores ? fitting : cores))
 }
 
-jobs=${TROUPE_JOBS:-$(default_jobs)}
+jobs=${TROUPE_JOBS:-$(default_jobs 2250)}
 
 # shellcheck disable=SC2034  # for the scripts that source this file
-server_cpu_minutes=21 quick_cpu_minutes=10 # cold builds at 2 GHz; see bench/README.md
+server_cpu_minutes=23 quick_cpu_minutes=12 # cold builds at 2 GHz, with installing; see bench/README.md
 
 # minutes CPU-MINUTES: how long that much work takes with this machine's jobs. The longest units and tests limit
 # the gain from more than 6.
