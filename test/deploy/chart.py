@@ -4,7 +4,7 @@ import json
 from dataclasses import dataclass
 
 # Of the values from which RECORDED was taken.
-VALUES_SHA256 = "d37112b12f5dc651d2bbd21ac3275d512653c8067bd9c6e69caa8660de4117a0"
+VALUES_SHA256 = "9f6e0d72cbd499b145670efcf6d76dab6a63a78f64a3df9f57a645b2c3f89590"
 PID_FILE, CONFIG_FILE, VOLUME = "/var/run/nats/nats.pid", "/etc/nats-config/nats.conf", "/data"
 PORT, MONITOR_PORT = 4222, 8222
 
