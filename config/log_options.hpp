@@ -17,9 +17,9 @@ namespace troupe::config {
 enum class log_level : uint8_t { trace, debug, info, warn, error, fatal };
 
 /// Folders below actors/ that log, then those beside it; the last one stands for all others.
-inline constexpr std::array<std::string_view, 21> log_subsystems = {
+inline constexpr std::array<std::string_view, 22> log_subsystems = {
     "auth", "cluster", "links", "leaf", "gateway", "jetstream", "main", "mqtt", "node", "observe", "ocsp", "raft",
-    "reactor", "routing", "session", "system", "websocket", "config", "http", "storage", "other"};
+    "reactor", "routing", "session", "system", "websocket", "workers", "config", "http", "storage", "other"};
 
 /// Its place in `log_subsystems`; that of "other" when it is not there.
 constexpr uint8_t subsystem_index(std::string_view name) {

@@ -153,9 +153,12 @@ subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
           "Make an actor of a running server fail, to test its supervision",
           "The server has to run with --allow_actor_failures. Of several actors the first by name "
           "fails. Some kinds stop the server, and a memory stream with one replica loses its "
-          "messages.\n<kind> is one of: "
+          "messages.\nWith the kind `lane`, the next job of the lane that --name gives throws.\n"
+          "<kind> is one of: "
               + kinds + ".\nExit code: 0 injected, 1 refused or no answer, 2 wrong use.\n",
-          {json, timeout, flag("--name", "<words>", "Only an actor with these words in its name")},
+          {json, timeout, flag("--name", "<words>", "Only an actor with these words in its name"),
+           flag("--hang", "", "Hold the lane's jobs instead, until --release or the server's stop"),
+           flag("--release", "", "Let the lane work again")},
           kinds};
 }
 
@@ -197,6 +200,8 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     words = words.subspan(1);
   }
   if (out.all && out.verb != "rescue") return "--all belongs to rescue";
+  if ((out.hang || out.release) && out.verb != "lane") return "--hang and --release belong to lane";
+  if (out.hang && out.release) return "give either --hang or --release";
   if (out.verb == "rescue" && !out.all && !out.help) {
     if (words.empty() || words[0].empty() || words[0] == "*") return "name a stream, or give --all";
     out.stream = words[0];
@@ -231,6 +236,8 @@ bool* switch_of(operator_command& out, std::string_view flag) {
   if (flag == "--json") return &out.json;
   if (flag == "--no-placement") return &out.restore.no_placement;
   if (flag == "--no-consumers") return &out.restore.no_consumers;
+  if (flag == "--hang") return &out.hang;
+  if (flag == "--release") return &out.release;
   if (flag == "--all") return &out.all;
   if (flag == "--dry-run") return &out.dry_run;
   return flag == "--force" ? &out.force : nullptr;
@@ -305,6 +312,8 @@ const std::vector<actor_kind>& actor_kinds() {
       {"signals", {"signals"}},
       {"reload", {"reload"}},
       {"issuers", {"issuers"}},
+      {"workers", {"workers"}},
+      {"lane", {}},
       {"login-worker", {"login worker"}},
       {"handshake-worker", {"handshake worker"}},
       {"auth-callout", {"auth callout"}},

@@ -120,10 +120,8 @@ std::optional<credentials> parse_credentials(std::string_view header) {
   return credentials{both.substr(0, colon), both.substr(colon + 1)};
 }
 
-login_gate::login_gate(login_port& port, pages& from, std::string_view base_path,
-                       page_runner runner)
-    : port_(port),
-      behind_([to = router(from, base_path, std::move(runner))](const page_call& call) mutable {
+login_gate::login_gate(login_port& port, pages& from, std::string_view base_path, work_lane* lane)
+    : port_(port), behind_([to = router(from, base_path, lane)](const page_call& call) mutable {
         return to.handle(call.target, call.accept);
       }),
       base_path_(normalize_base_path(base_path)) {}

@@ -56,7 +56,7 @@ public:
   using page_handler = std::function<response(const page_call&)>;
 
   /// For the monitoring port. The port and the pages must outlive it.
-  login_gate(login_port& port, pages& from, std::string_view base_path, page_runner runner);
+  login_gate(login_port& port, pages& from, std::string_view base_path, work_lane* lane);
   /// For a port without open paths and without a console.
   login_gate(login_port& port, page_handler behind);
 

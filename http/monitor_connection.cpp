@@ -125,6 +125,7 @@ monitor_connection::outcome monitor_connection::open() {
 
 monitor_connection::outcome monitor_connection::shake_hands() {
   if (step_done_ && !step_done_->load(std::memory_order_acquire)) return outcome::waits;
+  if (step_done_ && *has_step_failed_) return outcome::over;
   step_done_.reset();
   const io_result done = transport_->handshake();
   if (done.status == io_status::would_block) {
@@ -135,11 +136,18 @@ monitor_connection::outcome monitor_connection::shake_hands() {
       return outcome::goes_on;
     }
     step_done_ = std::make_shared<std::atomic<bool>>(false);
-    step.waits_for->run([run = std::move(step.run), done = step_done_, wake = shared_.wake] {
-      run();
+    has_step_failed_ = std::make_shared<bool>();
+    const auto end = [done = step_done_, has_failed = has_step_failed_,
+                      wake = shared_.wake](const result<void>& how) {
+      *has_failed = !how;
       done->store(true, std::memory_order_release);
       wake->ring();
-    });
+    };
+    const auto work = [run = std::move(step.run), end] {
+      run();
+      end({});
+    };
+    step.waits_for->run(work, end);
     return outcome::waits;
   }
   if (auto verdict = transport_->take_peer_verdict(); verdict && shared_.config.on_verdict)

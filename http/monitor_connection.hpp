@@ -87,6 +87,7 @@ private:
   tls_context_ptr tls_;
   std::unique_ptr<transport> transport_;
   std::shared_ptr<std::atomic<bool>> step_done_;    // of a step that runs elsewhere
+  std::shared_ptr<bool> has_step_failed_;           // set before `step_done_`
   std::shared_ptr<std::function<response()>> rest_; // of a request; set before `step_done_`
   request_reader reader_;
   std::string head_, body_; // of the answer

@@ -159,16 +159,16 @@ response healthz(pages& from, const query& q) {
   return json(render_healthz(health), health.status_code);
 }
 
-response render_later(const page_runner& runner, const std::function<response()>& render) {
+response render_later(work_lane* lane, const std::function<response()>& render) {
   response out;
-  out.later = [runner, render](const page_resumer& resume) {
-    const bool runs = runner([render, resume] {
-      try {
-        resume([page = render()]() mutable { return std::move(page); });
-      } catch (...) { // the monitor reports it, as for any page
-        resume([why = std::current_exception()]() -> response { std::rethrow_exception(why); });
-      }
-    });
+  out.later = [lane, render](const page_resumer& resume) {
+    const auto work = [render, resume] {
+      resume([page = render()]() mutable { return std::move(page); });
+    };
+    const auto fail = [resume](const error& why) { // the monitor reports it, as for any page
+      resume([why]() -> response { throw std::runtime_error(why.context); });
+    };
+    const auto runs = lane->try_run({{}, work, fail});
     if (!runs) resume([] { return text(503, "too many pages wait for other servers\n"); });
   };
   return out;
@@ -228,8 +228,8 @@ std::string normalize_base_path(std::string_view path) {
   return out.empty() ? "/" : out;
 }
 
-router::router(pages& from, std::string_view base_path, page_runner runner)
-    : pages_(from), base_path_(normalize_base_path(base_path)), runner_(std::move(runner)) {}
+router::router(pages& from, std::string_view base_path, work_lane* lane)
+    : pages_(from), base_path_(normalize_base_path(base_path)), lane_(lane) {}
 
 response router::handle(std::string_view target, std::string_view accept) {
   auto parsed = parse_target(target);
@@ -255,8 +255,8 @@ response router::handle(std::string_view target, std::string_view accept) {
                             [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
-  if (runner_ && waits_for_other_servers(*found, parsed->params))
-    return render_later(runner_, [found, from = &pages_, params = parsed->params] {
+  if (lane_ != nullptr && waits_for_other_servers(*found, parsed->params))
+    return render_later(lane_, [found, from = &pages_, params = parsed->params] {
       return found->serve(*from, params);
     });
   return found->serve ? found->serve(pages_, parsed->params) : metrics(pages_, accept);

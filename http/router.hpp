@@ -3,6 +3,7 @@
 // No state of its own, no sockets: tests call it directly.
 #pragma once
 
+#include "actors/workers/work_lane.hpp"
 #include "http/pages.hpp"
 #include "http/query.hpp"
 
@@ -40,21 +41,18 @@ struct page_call {
   std::string_view ip = {};
 };
 
-/// Hands a job to a thread that may wait. False: the job will not run.
-using page_runner = std::function<bool(std::function<void()> job)>;
-
 class router {
 public:
   /// `base_path` as configured: empty, "/x" or "x/". The pages must outlive the router.
   /// With a runner, the pages that wait for other servers are `response::later`.
-  router(pages& from, std::string_view base_path, page_runner runner = {});
+  router(pages& from, std::string_view base_path, work_lane* lane = nullptr);
 
   response handle(std::string_view target, std::string_view accept = {});
 
 private:
   pages& pages_;
   std::string base_path_; // "/" or "/x" without a slash at the end
-  page_runner runner_;
+  work_lane* lane_;
 };
 
 /// "/" for nothing; else with one slash in front and none at the end.

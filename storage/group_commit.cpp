@@ -1,31 +1,50 @@
 #include "storage/group_commit.hpp"
 
+#include "protocol/exception_text.hpp"
+
 namespace troupe::storage {
 namespace {
 
+/// Returns the text of the exception that is being handled.
+std::string report_exception(commit_observer* observer) {
+  if (observer != nullptr) observer->on_exception();
+  return exception_text(std::current_exception());
+}
+
 /// Entries in front of a failed one go on to the end, so that no stored message is refused.
 template <class Step>
-void run_phase(std::span<commit_entry> entries, Step step) {
+void run_phase(std::span<commit_entry> entries, commit_observer* observer, Step step) {
   for (const commit_entry& one : entries)
     one.lane->failure.reset();
   for (commit_entry& one : entries) {
     std::optional<error>& failure = one.lane->failure;
     if (failure) one.how = *failure;
-    if (one.how && one.messages != nullptr) one.how = step(*one.messages, *one.lane);
-    if (one.how && one.consumers != nullptr) one.how = step(*one.consumers, *one.lane);
+    try {
+      if (one.how && observer != nullptr)
+        observer->before_step(static_cast<size_t>(&one - entries.data()));
+      if (one.how && one.messages != nullptr) one.how = step(*one.messages, *one.lane);
+      if (one.how && one.consumers != nullptr) one.how = step(*one.consumers, *one.lane);
+    } catch (...) {
+      one.how = error{errc::unavailable, report_exception(observer)};
+    }
     if (!one.how && !failure) failure = one.how.error();
   }
 }
 
 /// The journal reads files up to their end, which in a failed lane may be inside a job.
-void offer_all(std::span<commit_entry> entries, journal& shared, bool is_used) {
+void offer_all(std::span<commit_entry> entries, journal& shared, bool is_used,
+               commit_observer* observer) {
   for (const commit_entry& one : entries) {
     if (one.messages != nullptr) one.messages->erase_from(shared);
     if (one.lane->failure || !is_used) continue;
     if (one.messages != nullptr) one.messages->offer(shared);
     if (one.consumers != nullptr) one.consumers->offer(shared);
   }
-  shared.commit();
+  try {
+    shared.commit();
+  } catch (...) { // the files then get their own syncs
+    shared.give_up(report_exception(observer));
+  }
 }
 
 void be_frugal(write_job& job) { job.be_frugal(); }
@@ -38,9 +57,20 @@ bool admit_late(write_job& job, disk_reserve& reserve) {
 }
 bool admit_late(consumer_job& /*job*/, disk_reserve& /*reserve*/) { return true; }
 
+/// An exception may hide a failed sync, after which the files must not be opened again.
+template <class Job>
+result<void> sync_or_fail(Job& job, commit_observer* observer) {
+  try {
+    return job.sync();
+  } catch (...) {
+    return error{errc::io_failed, report_exception(observer)};
+  }
+}
+
 } // namespace
 
-void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve* reserve) {
+void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve* reserve,
+                  commit_observer* observer) {
   const auto make_room = [&] {
     if (reserve == nullptr) return false;
     reserve->on_no_space();
@@ -50,7 +80,7 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
   for (commit_entry& one : entries)
     if (one.lane->failure) one.how = *one.lane->failure;
 
-  run_phase(entries, [&](auto& job, const commit_lane& lane) -> result<void> {
+  run_phase(entries, observer, [&](auto& job, const commit_lane& lane) -> result<void> {
     if (reserve != nullptr && reserve->is_full() && !admit_late(job, *reserve) && !lane.is_replica)
       return error{errc::limit_exceeded, "no space left on the disk"};
     auto done = job.write();
@@ -59,11 +89,12 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
     be_frugal(job);
     return job.write();
   });
-  if (shared != nullptr) offer_all(entries, *shared, reserve == nullptr || !reserve->is_full());
+  if (shared != nullptr)
+    offer_all(entries, *shared, reserve == nullptr || !reserve->is_full(), observer);
 
   bool lacks_space = false;
-  run_phase(entries, [&](auto& job, const commit_lane& /*lane*/) {
-    auto done = job.sync();
+  run_phase(entries, observer, [&](auto& job, const commit_lane& /*lane*/) {
+    auto done = sync_or_fail(job, observer);
     lacks_space = lacks_space || is_no_space(done);
     if (!done && shared != nullptr) shared->distrust_files();
     return done;
@@ -71,7 +102,7 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
   if (lacks_space) make_room();
   if (shared != nullptr && shared->is_distrusted()) (void)shared->clear();
 
-  run_phase(entries, [&](auto& job, const commit_lane& /*lane*/) {
+  run_phase(entries, observer, [&](auto& job, const commit_lane& /*lane*/) {
     auto done = job.finish();
     if (is_no_space(done)) make_room();
     return done;

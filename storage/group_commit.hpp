@@ -31,9 +31,22 @@ struct commit_entry {
   result<void> how{}; // set by commit_group(); no error: committed
 };
 
+/// Follows the steps of a group commit.
+class commit_observer {
+public:
+  /// Announces a step of the entry with this index. An exception fails that entry.
+  virtual void before_step(size_t entry) = 0;
+  /// Called while the exception of a step is being handled.
+  virtual void on_exception() = 0;
+
+protected:
+  ~commit_observer() = default;
+};
+
+/// An exception in a job fails only its lane.
 /// The entries of a lane are in their order. Without a journal each file has its own sync. A job
 /// without messages that finds no space is tried again after the reserve has given up its file.
 void commit_group(std::span<commit_entry> entries, journal* shared = nullptr,
-                  disk_reserve* reserve = nullptr);
+                  disk_reserve* reserve = nullptr, commit_observer* observer = nullptr);
 
 } // namespace troupe::storage

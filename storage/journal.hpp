@@ -52,6 +52,11 @@ public:
   /// to their files again before it drops them.
   void distrust_files() { is_distrusted_ = !is_empty(); }
   bool is_distrusted() const { return is_distrusted_; }
+  /// Leaves the journal as it is for the next start, after an exception in one of its calls.
+  void give_up(const std::string& why) {
+    offered_.clear();
+    (void)noted(error{errc::io_failed, why});
+  }
   /// The last failure that nobody has been told of, for the log.
   std::optional<error> take_failure() { return std::exchange(failure_, std::nullopt); }
   /// clear() if it has bytes of a file in this directory.

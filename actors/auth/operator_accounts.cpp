@@ -199,14 +199,8 @@ void operator_accounts::fetch_later(const std::string& key, fetched then) {
     }
     for (const fetched& tell : waiting) tell(account);
   };
-  const bool begun = fetches_.run([this, key, settle] {
-    try {
-      settle(fetch(key));
-    } catch (const std::exception& e) {
-      settle(error{errc::unavailable, std::string("the fetch failed: ") + e.what()});
-    }
-  });
-  if (begun) return;
+  const auto fail = [settle](const error& why) { settle(error{why.code, "the fetch failed: " + why.context}); };
+  if (fetches_.try_run({{key}, [this, key, settle] { settle(fetch(key)); }, fail})) return;
   if (!fetches_.stopping()) return settle(error{errc::unavailable, "too many accounts are being fetched"});
   std::lock_guard lock(mutex_);
   under_way_.erase(key);

@@ -24,7 +24,7 @@
 
 #include "actors/auth/claims_order.hpp"
 #include "actors/auth/operator_account.hpp"
-#include "actors/fetch/wait_pool.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "protocol/auth/user_limits.hpp"
 
 namespace troupe {
@@ -157,7 +157,7 @@ private:
   std::map<std::string, entry, std::less<>> accounts_;
   std::map<std::string, std::set<std::string>> importers_;  // of accounts at hand, by whom they import from
   std::map<std::string, std::vector<fetched>> under_way_;  // keys being fetched, and for whom
-  wait_pool fetches_;  // last: its threads use the rest
+  work_lane fetches_{"account-fetch"};  // last: its threads use the rest
 };
 
 }  // namespace troupe

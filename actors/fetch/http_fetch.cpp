@@ -20,6 +20,7 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/system_error.hpp"
+#include "storage/files/thread_progress.hpp"
 
 namespace troupe {
 
@@ -341,6 +342,7 @@ result<http_answer> http_fetch(http_question question, const std::stop_token& st
   for (int requests = 1; url; ++requests) {
     exchange one(**curl, question, *url);
     auto answer = one.run(deadline, stop);
+    storage::note_progress();
     if (!answer) return failed(answer.error());
     const std::string to = question.follows_redirects ? one.next() : "";
     if (to.empty() || !redirects(answer->status, question)) return answer;

@@ -6,14 +6,13 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <vector>
 
 #include "actors/fetch/curl_library.hpp"
+#include "actors/workers/timed_task.hpp"
 
 namespace troupe {
 
@@ -36,15 +35,13 @@ public:
   void keep(curl_multi connection);
 
 private:
-  void close_when_idle(const std::stop_token& stop);
+  timed_task::pause close_if_idle();
 
   const std::chrono::milliseconds idle_time_;
   std::mutex mutex_; // of what follows
   std::vector<curl_multi> idle_;
   std::chrono::steady_clock::time_point idle_until_;
-  bool closer_runs_ = false;
-  std::condition_variable_any wake_;
-  std::jthread closer_; // last: it uses the rest
+  timed_task closer_{"http-idle", [this] { return close_if_idle(); }}; // last: it uses the rest
 };
 
 } // namespace troupe

@@ -235,8 +235,8 @@ void leaf_actor::pursue_login(leaf_member& link, const auth_decision& decision, 
     const auto check = [tell, work = decision.work, until] {
       if (steady_now() < until) tell(work());
     };
-    if (!parts_.links->workers().run(links::link_workers::work::login, check))
-      tell(auth_decision::refuse("too many logins wait"));
+    const auto refuse = [tell](const error& why) { tell(auth_decision::refuse(why.context)); };
+    parts_.links->workers().run(links::link_workers::work::login, {{}, check, refuse});
   } else if (decision.what == outcome::accepted && decision.user->roles) {
     // Only a client's connection enforces roles.
     registry_.conclude_login(

@@ -93,12 +93,12 @@ void leaf_remotes::dial(const caf::actor& supervisor, const std::string& identit
     finish(done ? "" : done.error().context);
   };
   const std::string& account = to.rules->options.account;
-  rules_->client_auth->load_account(
-      account, [finish, connect, workers, account](const std::string& why) {
-        if (!why.empty()) finish("Unable to lookup account " + account + ": " + why);
-        else if (!workers->run(links::link_workers::work::dial, connect))
-          finish("no thread is free for it");
-      });
+  rules_->client_auth->load_account(account, [finish, connect, workers, account,
+                                              address = job->url.address](const std::string& why) {
+    if (!why.empty()) return finish("Unable to lookup account " + account + ": " + why);
+    const auto fail = [finish](const error& cause) { finish(cause.context); };
+    workers->run(links::link_workers::work::dial, {{account, {}, address}, connect, fail});
+  });
 }
 
 leaf_remotes::remote* leaf_remotes::on_dialed(const remote_dial& job, nanos now) {

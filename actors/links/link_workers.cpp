@@ -9,12 +9,12 @@
 #include "actors/links/route_dialer.hpp"
 #include "actors/reactor/peer_verifier.hpp"
 #include "actors/reactor/tls_transport.hpp"
+#include "actors/reactor/weak_handle.hpp"
 
 namespace troupe::links {
 
-bool link_workers::run(work kind, std::function<void()> job) {
-  wait_pool& threads = kind == work::dial ? dials_ : kind == work::login ? logins_ : handshakes_;
-  return threads.run(std::move(job));
+void link_workers::run(work kind, lane_job job) {
+  (kind == work::dial ? dials_ : kind == work::login ? logins_ : handshakes_).run(std::move(job));
 }
 
 result<open_socket> link_workers::connect(const std::string& address,
@@ -36,8 +36,8 @@ void link_workers::dial(const caf::actor& supervisor, link_id link, const std::s
     else outcome->failure = got.error().context;
     caf::anon_send(supervisor, outcome);
   };
-  if (!run(work::dial, [this, tell, address] { tell(connect(address, std::chrono::seconds(1))); }))
-    tell(error{errc::unavailable, "dial tcp " + address + ": no thread is free for it"});
+  const auto job = [this, tell, address] { tell(connect(address, std::chrono::seconds(1))); };
+  run(work::dial, {{.name = address}, job, tell});
 }
 
 void link_workers::run_step(const caf::actor& link, handshake_step step) {
@@ -45,8 +45,8 @@ void link_workers::run_step(const caf::actor& link, handshake_step step) {
     compute();
     caf::anon_send(link, handshake_stepped{});
   };
-  if (step.waits_for) step.waits_for->run(job);
-  else if (!run(work::handshake, job)) job(); // better late than never
+  if (step.waits_for) step.waits_for->run(job, fail_owner(link.address()));
+  else run(work::handshake, {{}, job, fail_owner(link.address())});
 }
 
 login_verdict link_workers::check_login(const caf::actor& link, const login_rules& rules,
@@ -60,7 +60,8 @@ login_verdict link_workers::check_login(const caf::actor& link, const login_rule
   const auto job = [rules, who, link] {
     caf::anon_send(link, login_checked{may_be_route(rules, nullptr, who, nullptr)});
   };
-  return run(work::login, job) ? login_verdict::pending : login_verdict::refused;
+  run(work::login, {{}, job, fail_owner(link.address())});
+  return login_verdict::pending;
 }
 
 void add_link_tls(open_socket& to, const tls_context_ptr& tls, std::vector<std::string> names) {

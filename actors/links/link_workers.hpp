@@ -1,5 +1,5 @@
 // The steps of opening a link that must not run on a reactor: dials, the arithmetic of TLS, and
-// password hashes. One set of threads, made when they are needed, serves all kinds of links.
+// password hashes. One set of lanes serves all kinds of links.
 //
 // Any thread. The virtual methods are all that links take from the world beside their sockets and
 // the reactor's clock; the simulation replaces them.
@@ -14,11 +14,11 @@
 #include <string>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/links/link_messages.hpp"
 #include "actors/links/route_identity.hpp"
 #include "actors/reactor/tls_context.hpp"
 #include "actors/reactor/tls_session.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe::links {
 
@@ -42,8 +42,8 @@ public:
   enum class work : uint8_t { dial, handshake, login };
 
   virtual ~link_workers() = default;
-  /// False: too many jobs wait, and this one will not run.
-  virtual bool run(work kind, std::function<void()> job);
+  /// Queues the job, as `work_lane::run` does.
+  virtual void run(work kind, lane_job job);
   /// Within a job. Blocks until host:port is connected, for `patience` at each of its addresses.
   virtual result<open_socket> connect(const std::string& address,
                                       std::chrono::nanoseconds patience);
@@ -52,7 +52,7 @@ public:
 
   /// `supervisor` gets a `dialed_route_ptr`.
   void dial(const caf::actor& supervisor, link_id link, const std::string& address);
-  /// `link` gets a `handshake_stepped`.
+  /// `link` gets a `handshake_stepped`, or fails with the job.
   void run_step(const caf::actor& link, handshake_step step);
   /// Whether a server with this login may be a route or a gateway. `tls`, `session`: nullptr in
   /// clear. After `pending`, `link` gets a `login_checked`.
@@ -61,7 +61,7 @@ public:
                             const peer_connect& who);
 
 private:
-  wait_pool dials_{16, 65536}, handshakes_{2, 16384}, logins_{2, 4096};
+  work_lane dials_{"link-dial"}, handshakes_{"link-handshake"}, logins_{"link-login"};
 };
 
 /// Puts TLS on top, unless `tls` is nullptr; its steps are for `run_step`. `names`: those that the

@@ -83,8 +83,10 @@ int run_found(const operator_command& command, pid_t pid) {
 }
 
 result<std::string> request_order(const operator_command& command, pid_t pid) {
-  if (command.name == "fail")
-    return request_command("fail", pid, command.timeout, command.verb + '\0' + command.actor);
+  if (command.name == "fail") {
+    const std::string kind = command.hang ? "hang" : command.release ? "release" : command.verb;
+    return request_command("fail", pid, command.timeout, kind + '\0' + command.actor);
+  }
   if (command.name == "mqtt")
     return request_command(std::string(delete_session_command), pid, command.timeout,
                            command.account + '\0' + command.client_id);

@@ -3,7 +3,6 @@
 #include "actors/main/fail_command.hpp"
 #include "actors/mqtt/mqtt_service.hpp"
 
-#include <condition_variable>
 #include <filesystem>
 
 #include "actors/main/profile_hooks.hpp"
@@ -35,22 +34,12 @@ bool listen_alike(const http::monitor_config& a, const http::monitor_config& b) 
   return a.host == b.host && a.port == b.port && static_cast<bool>(a.tls) == static_cast<bool>(b.tls);
 }
 
-void survey_periodically(const std::stop_token& stop, http::pages& pages) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any pause;
-  std::chrono::nanoseconds span = http::survey_interval;
-  while (!pause.wait_for(lock, stop, span, [&] { return stop.stop_requested(); })) {
-    try {
-      pages.free_old_figures();
-      span = http::pause_after(pages.status()->evidence);
-    } catch (const std::exception& e) {
-      log::error("The survey of problems failed: {}", e.what());
-    }
-  }
-}
-
 } // namespace
+
+timed_task::pause process_windows::survey() {
+  pages_.free_old_figures();
+  return http::pause_after(pages_.status()->evidence);
+}
 
 http::monitor_config process_windows::monitor_config_of(const config::server_options& o) {
   http::monitor_config mc;
@@ -69,9 +58,8 @@ http::monitor_config process_windows::monitor_config_of(const config::server_opt
 result<process_windows::monitor_ptr> process_windows::open_monitor(
   const http::monitor_config& config) {
   if (config.port == 0) return monitor_ptr();
-  const auto run = [this](std::function<void()> job) { return leader_pages_.run(std::move(job)); };
   auto fresh = std::make_unique<http::monitor_server>(
-    config, http::login_gate(logins_, pages_, config.base_path, run));
+    config, http::login_gate(logins_, pages_, config.base_path, &leader_pages_));
   if (auto ok = fresh->start(); !ok)
     return error{ok.error().code, "Can't start monitoring: can't listen to the monitor port: "
                                     + ok.error().context};
@@ -234,16 +222,12 @@ void process_windows::start_background() {
        {std::string(delete_session_command), remove, true, account_and_client_id_max}});
   if (!listening)
     log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);
-  try {
-    surveys_ = std::jthread(survey_periodically, std::ref(pages_));
-  } catch (const std::system_error& e) {
-    log::warn("Problems are noticed only when monitoring asks for them: {}", e.what());
-  }
+  surveys_.run_within(http::survey_interval);
 }
 
 void process_windows::close_monitor() {
   commands_.stop(); // without the lock, which a reload takes
-  surveys_ = {};
+  surveys_.stop();
   std::lock_guard lock(mutex_);
   closed_ = true;
   if (monitor_) monitor_->stop();

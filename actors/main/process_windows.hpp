@@ -7,15 +7,14 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <thread>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/main/command_socket.hpp"
 #include "actors/main/login_bridge.hpp"
 #include "actors/main/monitor_bridge.hpp"
 #include "actors/main/process_files.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/reload_core.hpp"
+#include "actors/workers/timed_task.hpp"
 #include "http/monitor_server.hpp"
 #include "http/profile_router.hpp"
 
@@ -44,6 +43,7 @@ public:
 private:
   using monitor_ptr = std::unique_ptr<http::monitor_server>;
 
+  timed_task::pause survey();
   result<void> open_profiler(const config::server_options& o);
   http::monitor_config monitor_config_of(const config::server_options& o);
   result<monitor_ptr> open_monitor(const http::monitor_config& config);
@@ -57,7 +57,8 @@ private:
   login_bridge logins_{node_};
   http::pages pages_;
   // A further thread could not send its question.
-  wait_pool leader_pages_{http::reply_cache::most_pending, 256, "pages"};
+  static_assert(lane_id("pages").spec().threads == http::reply_cache::most_pending);
+  work_lane leader_pages_{"pages"};
   http::monitor_config config_;  // of monitor_
   monitor_ptr monitor_;          // nullptr: none
   http::profiles profiles_{pages_};
@@ -66,7 +67,7 @@ private:
   ports_file ports_;
   bool closed_ = false;
   command_listener commands_; // the main thread's, as the next
-  std::jthread surveys_;
+  timed_task surveys_{"survey", [this] { return survey(); }};
 };
 
 } // namespace troupe

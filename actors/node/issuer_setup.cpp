@@ -71,9 +71,11 @@ void issuer_service::wake() const {
   if (wake_) wake_();
 }
 
-void issuer_service::start_fetch(const std::shared_ptr<issuer_slot>& issuer) {
-  if (!fetches_.run([issuer] { issuer->on_fetched(issuer->fetch()); }))
-    issuer->on_fetched(error{errc::unavailable, "no thread to fetch them on"});
+void issuer_service::start_fetch(const std::string& name,
+                                 const std::shared_ptr<issuer_slot>& issuer) {
+  fetches_.run({{.name = name},
+                [issuer] { issuer->on_fetched(issuer->fetch()); },
+                [issuer](const error& why) { issuer->on_fetched(why); }});
 }
 
 } // namespace troupe

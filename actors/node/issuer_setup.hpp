@@ -11,7 +11,7 @@
 
 #include "actors/auth/issuer_core.hpp"
 #include "actors/auth/issuer_slot.hpp"
-#include "actors/fetch/wait_pool.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe {
 
@@ -34,7 +34,7 @@ public:
   /// For the `key_refresh_actor`. nullptr: none runs.
   void wake_by(std::function<void()> call);
   void wake() const;
-  void start_fetch(const std::shared_ptr<issuer_slot>& issuer);
+  void start_fetch(const std::string& name, const std::shared_ptr<issuer_slot>& issuer);
   const std::function<void()> renew_sessions;
 
 private:
@@ -45,7 +45,7 @@ private:
   slots running_;
   std::function<void()> wake_;
   bool is_stopped_ = false;
-  wait_pool fetches_{64, 4096, "issuer"}; // last: its jobs use the rest
+  work_lane fetches_{"issuer"}; // last: its jobs use the rest
 };
 
 } // namespace troupe

@@ -22,8 +22,8 @@
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/raft/raft_network.hpp"
-#include "actors/reactor/own_thread.hpp"
 #include "actors/session/client_hub.hpp"
+#include "actors/workers/own_thread.hpp"
 #include "config/feature_flags.hpp"
 #include "config/version.hpp"
 #include "protocol/auth/nkey.hpp"
@@ -171,9 +171,9 @@ make_stream_tools(const config::server_options& options, const jetstream_service
   jetstream::stream_tools& tools = owner->first;
   tools.cluster = std::move(cluster);
   tools.commits = storage->commits.get();
-  tools.readers = storage->readers.get();
-  tools.compactors = storage->compactors.get();
-  tools.memory_compactors = storage->memory_compactors.get();
+  tools.readers = &storage->readers;
+  tools.compactors = &storage->compactors;
+  tools.memory_compactors = &storage->memory_compactors;
   tools.reserve = storage->reserve.get();
   tools.disk_space = &storage->disk_space;
   tools.memory_space = &storage->memory_space;

@@ -41,7 +41,7 @@ void key_refresh_actor::advance() {
   for (const auto& entry : issuers_.running()) {
     const std::shared_ptr<issuer_slot>& issuer = entry.second;
     const key_refresh_core::effects todo = issuer->advance();
-    if (todo.fetches) issuers_.start_fetch(issuer);
+    if (todo.fetches) issuers_.start_fetch(entry.first, issuer);
     if (todo.renews_sessions) issuers_.renew_sessions();
     for (const key_refresh_core::waiter& login : todo.released)
       login.done(login.is_fresh);

@@ -131,14 +131,13 @@ result<bool> monitor_logins::enlist(const login_ptr& check, const listener& done
 void monitor_logins::pursue(const login_ptr& check, const auth_decision& decision) {
   using outcome = auth_decision::outcome;
   if (!decision.known.empty()) check->known = decision.known;
-  const auto tell = [this, check, pool = verdicts_](auth_decision verdict) {
-    pool->run([this, check, next = std::move(verdict)] {
-      try {
-        pursue(check, next);
-      } catch (const std::exception& e) {
-        log::error("Monitoring: a login failed: {}", e.what());
-      }
-    });
+  const auto fail = [this, check](const error& why) {
+    finish(check, auth_decision::refuse("the check failed: " + why.context));
+  };
+  const auto tell = [this, check, fail, lane = verdicts_](auth_decision verdict) {
+    // A refusal cannot be told here, under the caller's locks. The request then times out.
+    const auto go_on = [this, check, next = std::move(verdict)] { pursue(check, next); };
+    (void)lane->try_run({{.name = check->host}, go_on, fail});
   };
   if (decision.what == outcome::asks) return parts_.ask_service(decision.question, tell);
   // Otherwise any text would log in as the `default_sentinel`.
@@ -147,8 +146,8 @@ void monitor_logins::pursue(const login_ptr& check, const auth_decision& decisio
     return finish(check, auth_decision::refuse("it needs a bearer user JWT"));
   if (decision.what != outcome::deferred) return finish(check, decision);
   if (decision.begin) return decision.begin(tell);
-  if (hashes_.run([tell, work = decision.work] { tell(contained_login_work(work)); }, check->host))
-    return;
+  const auto hash = [tell, work = decision.work] { tell(work()); };
+  if (hashes_.try_run({{.name = check->host}, hash, fail})) return;
   auth_decision full = auth_decision::refuse("too many logins wait");
   full.reason = closed_reason::max_connections_exceeded;
   finish(check, full);

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "actors/auth/auth_core.hpp"
-#include "actors/fetch/wait_pool.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe {
@@ -74,10 +74,10 @@ private:
   void finish(const login_ptr& check, const auth_decision& decision);
 
   const parts parts_;
-  wait_pool hashes_{2, 2 * most_checks, "monitor login"};
+  work_lane hashes_{"monitor-hash"};
   /// Verdicts come on any thread, perhaps under its locks, and also after `stop`.
-  const std::shared_ptr<wait_pool> verdicts_ =
-      std::make_shared<wait_pool>(1, 2 * most_checks, "monitor login");
+  const std::shared_ptr<work_lane> verdicts_ =
+      std::make_shared<work_lane>(lane_id("monitor-login"));
   std::mutex mutex_; // of the rest, and of the listeners
   std::map<std::string, login_ptr> checks_, kept_;
 };

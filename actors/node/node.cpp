@@ -28,6 +28,7 @@
 #include "actors/node/node_inside.hpp"
 #include "actors/node/signal_source.hpp"
 #include "actors/node/websocket_setup.hpp"
+#include "actors/node/workers_actor.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "actors/ocsp/peer_check.hpp"
@@ -442,6 +443,16 @@ void node::parts::add_further_listeners(node_parts& parts) {
   }
 }
 
+std::vector<node_service> node::parts::services() {
+  reactor* const home = &drivers->at(0);
+  return {
+    {"workers", "The supervisor of lanes", [this](const node_handle&) { return system->spawn<workers_actor>(); }},
+    {"issuers", "The refresh of issuers' keys",
+     [this, home](const node_handle&) { return spawn_pinned<key_refresh_actor>(*home, issuers.get()); }},
+    {"signals", "The receiver of signals",
+     [home](const node_handle& to) { return spawn_pinned<signal_source>(*home, to); }}};
+}
+
 node::node(config::server_options options, reload_hooks hooks) : p_(std::make_unique<parts>()) {
   p_->options = std::move(options);
   p_->hooks = std::move(hooks);
@@ -498,12 +509,7 @@ result<void> node::start(const std::function<void()>& before_clients,
   parts.jetstream = p_->jetstream;
   parts.mqtt = p_->mqtt;
   parts.on_stopped = [p = p_.get()](int code) { p->stopped.set_value(code); };
-  parts.spawn_signals = [home = &p_->drivers->at(0)](const node_handle& root) -> caf::actor {
-    return spawn_pinned<signal_source>(*home, root);
-  };
-  parts.spawn_issuers = [p = p_.get()]() -> caf::actor {
-    return spawn_pinned<key_refresh_actor>(p->drivers->at(0), p->issuers.get());
-  };
+  parts.services = p_->services();
   p_->root = p_->system->spawn<node_actor>(std::move(parts));
   p_->drivers->hear_failures([root = p_->root](reactor_index r, const char* where, const char* what) {
     caf::anon_send(root, reactor_failed{r, std::string(where) + ": " + what});

@@ -12,8 +12,9 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
-#include "actors/reactor/own_thread.hpp"
 #include "actors/routing/publish_sender.hpp"
+#include "actors/workers/lane_board.hpp"
+#include "actors/workers/own_thread.hpp"
 
 namespace troupe {
 
@@ -32,8 +33,6 @@ node_actor::node_actor(caf::actor_config& cfg, node_parts parts)
     : node_handle::base(cfg),
       parts_(std::move(parts)),
       listener_budget_(most_restarts, restart_window),
-      signals_budget_(most_restarts, restart_window),
-      issuers_budget_(most_restarts, restart_window),
       started_(std::chrono::steady_clock::now()),
       random_(std::random_device{}()) {
   set_down_handler([this](caf::down_msg& msg) { on_down(msg); });
@@ -50,8 +49,7 @@ node_actor::behavior_type node_actor::make_behavior() {
   if (parts_.system_account)
     watch_over(parts_.system_account->client(), "client of the system account");
   for (const auto& [actor, name] : parts_.links) watch_over(actor, name);
-  spawn_signals();
-  spawn_issuers();
+  for (node_service& service : parts_.services) start(service);
   return {
     [this](const signal_event& e) { on_signal(e.number); },
     [this](const account_started& what) { watch_over(what.actor, "account " + what.name); },
@@ -77,16 +75,9 @@ void node_actor::watch_over(const Handle& essential, std::string name) {
   essential_.emplace(essential.address(), std::move(name));
 }
 
-void node_actor::spawn_signals() {
-  if (!parts_.spawn_signals) return;
-  signals_ = parts_.spawn_signals(caf::actor_cast<node_handle>(ctrl()));
-  monitor(signals_);
-}
-
-void node_actor::spawn_issuers() {
-  if (!parts_.spawn_issuers) return;
-  issuers_ = parts_.spawn_issuers();
-  monitor(issuers_);
+void node_actor::start(node_service& service) {
+  service.handle = service.spawn(caf::actor_cast<node_handle>(ctrl()));
+  monitor(service.handle);
 }
 
 void node_actor::on_exit() {
@@ -95,6 +86,7 @@ void node_actor::on_exit() {
     log::fatal("The node failed: {}, stopping", system().render(fail_state()));
     state_ = state::stopped;
     exit_code_ = 1;
+    lane_board::clear_faults();
     // Streams need their shards to finish, and this actor gets no further message.
     while (parts_.jetstream && !parts_.jetstream->is_finished()) {
       parts_.jetstream->finish();
@@ -104,9 +96,7 @@ void node_actor::on_exit() {
     release_children();
   }
   essential_.clear();
-  parts_.spawn_signals = nullptr;
-  signals_ = nullptr;
-  issuers_ = nullptr;
+  parts_.services.clear();
   parts_.accounts.clear();
   parts_.hubs.clear();
   parts_.listener = nullptr;
@@ -162,8 +152,8 @@ void node_actor::on_down(const caf::down_msg& msg) {
   for (further_listener& l : parts_.more_listeners)
     if (l.handle && msg.source == l.handle.address())
       return replace_listener(msg, l.what, l.handle, l.spawn, l.record);
-  if (signals_ && msg.source == signals_.address()) return restart_signals(msg);
-  if (issuers_ && msg.source == issuers_.address()) return restart_issuers(msg);
+  for (node_service& service : parts_.services)
+    if (msg.source == service.handle.address()) return restart(service, msg);
   if (reloader_ && msg.source == reloader_.address()) {
     // The next reload makes another.
     note_end(reload_record_, "reload", msg);
@@ -189,21 +179,12 @@ void node_actor::note_end(child_record& record, const std::string& what, const c
   last_error_ = what + ": " + record.last_error;
 }
 
-void node_actor::restart_signals(const caf::down_msg& msg) {
-  note_end(signals_record_, "signals", msg);
-  log::error("Signals are not received any more: {}", signals_record_.last_error);
-  if (!signals_budget_.spend(std::chrono::steady_clock::now() - started_))
-    return fail("The receiver of signals failed too often");
-  spawn_signals();
-}
-
-/// Without it a withdrawn key would serve for good.
-void node_actor::restart_issuers(const caf::down_msg& msg) {
-  note_end(issuers_record_, "issuers", msg);
-  log::error("The refresh of issuers' keys failed: {}", issuers_record_.last_error);
-  if (!issuers_budget_.spend(std::chrono::steady_clock::now() - started_))
-    return fail("The refresh of issuers' keys failed too often");
-  spawn_issuers();
+void node_actor::restart(node_service& service, const caf::down_msg& msg) {
+  note_end(service.record, service.name, msg);
+  log::error("{} failed: {}", service.what, service.record.last_error);
+  if (!service.budget.spend(std::chrono::steady_clock::now() - started_))
+    return fail(service.what + " failed too often");
+  start(service);
 }
 
 void node_actor::replace_listener(const caf::down_msg& msg, const std::string& what,
@@ -341,6 +322,7 @@ void node_actor::stop(int exit_code) {
   log::info("Initiating Shutdown...");
   state_ = state::stopping;
   exit_code_ = exit_code;
+  lane_board::clear_faults();
   stop_listening_all();
   another_waits_ = false;
   if (parts_.reload && parts_.reload->give_up) parts_.reload->give_up();
@@ -449,8 +431,7 @@ void node_actor::release_children() {
   for (further_listener& l : parts_.more_listeners)
     send_exit(l.handle, caf::exit_reason::user_shutdown);
   if (reloader_) send_exit(reloader_, caf::exit_reason::user_shutdown);
-  if (signals_) send_exit(signals_, caf::exit_reason::user_shutdown);
-  if (issuers_) send_exit(issuers_, caf::exit_reason::user_shutdown);
+  for (node_service& service : parts_.services) send_exit(service.handle, caf::exit_reason::user_shutdown);
   log::info("Server Exiting..");
   if (parts_.on_stopped) parts_.on_stopped(exit_code_);
 }
@@ -470,7 +451,7 @@ caf::result<actor_report_ptr> node_actor::describe() {
   auto promise = *asked;
   auto left = std::make_shared<size_t>(parts_.hubs.size() + parts_.more_listeners.size()
                                        + (parts_.listener ? 1 : 0) + parts_.links.size()
-                                       + (signals_ ? 1 : 0) + (issuers_ ? 1 : 0));
+                                       + parts_.services.size());
   auto heard = [this, asked, tree, left] {
     if (*left > 0 && --*left > 0) return;
     asked->deliver(tree);
@@ -499,8 +480,8 @@ caf::result<actor_report_ptr> node_actor::describe() {
     request(l.handle, 2s, describe_query{}).then(add(l.record), missing);
   for (auto& hub : parts_.hubs) request(hub, 2s, describe_query{}).then(add({}), missing);
   for (const auto& link : parts_.links) request(link.first, 2s, describe_query{}).then(add({}), missing);
-  if (issuers_) request(issuers_, 2s, describe_query{}).then(add(issuers_record_), missing);
-  if (signals_) request(signals_, 2s, describe_query{}).then(add(signals_record_), missing);
+  for (const node_service& service : parts_.services)
+    request(service.handle, 2s, describe_query{}).then(add(service.record), missing);
   return promise;
 }
 

@@ -91,6 +91,16 @@ struct further_listener {
   child_record record = {};
 };
 
+/// A child that the node restarts, up to five times a minute. It answers `describe_query`.
+struct node_service {
+  std::string name;
+  std::string what;  // for the log: "The receiver of signals"
+  std::function<caf::actor(const node_handle&)> spawn;
+  caf::actor handle = {};
+  restart_budget budget{5, std::chrono::minutes(1)};
+  child_record record = {};
+};
+
 /// What the node is made of; filled before the actor starts.
 struct node_parts {
   std::shared_ptr<node_context> context;
@@ -102,10 +112,7 @@ struct node_parts {
   std::function<listener_handle(bound_socket)> adopt_listener;
   listener_handle listener;
   std::vector<further_listener> more_listeners;
-  /// Makes what turns the process's signals into messages; nullptr without it (tests).
-  std::function<caf::actor(const node_handle&)> spawn_signals;
-  /// Makes the `key_refresh_actor`; nullptr without it (tests).
-  std::function<caf::actor()> spawn_issuers;
+  std::vector<node_service> services;
   /// Called once, from the actor, when everything below it is gone. The argument: exit code.
   std::function<void(int)> on_stopped;
   /// What a reload works on; nullptr: it is refused.
@@ -136,10 +143,8 @@ private:
   template <class Handle>
   void watch_over(const Handle& essential, std::string name);
   void on_signal(int number);
-  void spawn_signals();
-  void restart_signals(const caf::down_msg& msg);
-  void spawn_issuers();
-  void restart_issuers(const caf::down_msg& msg);
+  void start(node_service& service);
+  void restart(node_service& service, const caf::down_msg& msg);
   void fail(const std::string& why);
   void on_down(const caf::down_msg& msg);
   void replace_listener(const caf::down_msg& msg, const std::string& what, listener_handle& listener,
@@ -185,9 +190,8 @@ private:
   lame_duck_core::step step_{};
   size_t next_hub_ = 0;
   bool closing_begun_ = false;
-  restart_budget listener_budget_, signals_budget_, issuers_budget_;
-  child_record listener_record_, signals_record_, issuers_record_, reload_record_;
-  caf::actor signals_, issuers_;
+  restart_budget listener_budget_;
+  child_record listener_record_, reload_record_;
   std::list<caf::typed_response_promise<actor_report_ptr>> being_described_;  // CAF forgets them at the end
   std::map<caf::actor_addr, std::string> essential_;  // whose end ends the node: their names
   std::string last_error_;

@@ -55,8 +55,7 @@ struct node::parts {
   std::unique_ptr<caf::actor_system> system;
   std::shared_ptr<operator_accounts> operators; // of operator mode
   std::shared_ptr<claims_requests> claims;      // its resolver's part in the system account
-  std::shared_ptr<activation_watch>
-      activations; // what accounts took over from each other by tokens
+  std::shared_ptr<timed_task> activations;      // ends imports by expired tokens
   std::shared_ptr<session_renewal> renewals = std::make_shared<session_renewal>();
   std::unique_ptr<issuer_service> issuers =
       std::make_unique<issuer_service>([sessions = renewals] { sessions->renew_all(); });
@@ -100,6 +99,7 @@ struct node::parts {
   void make_system_account(node& owner);
   void serve_traces();
   void spawn_hubs();
+  std::vector<node_service> services();
   listener_handle adopt_listener(bound_socket socket);
   result<listener_handle> spawn_listener();
   result<void> add_listener_policies(node_policy& policy, client_ports ports,

@@ -95,49 +95,6 @@ void session_renewal::close() {
   context_.reset();
 }
 
-void activation_watch::open(std::weak_ptr<operator_accounts> accounts) {
-  std::lock_guard lock(mutex_);
-  accounts_ = std::move(accounts);
-}
-
-void activation_watch::look() {
-  std::lock_guard lock(mutex_);
-  looks_ = true;
-  wake_.notify_all();
-  if (stopping_ || thread_.joinable()) return;
-  try {
-    thread_ = std::thread([this] { run(); });
-  } catch (const std::system_error& e) {
-    log::error("No thread to look after activations that end: {}", e.what());
-  }
-}
-
-void activation_watch::stop() {
-  std::thread thread;
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-    thread.swap(thread_);
-  }
-  wake_.notify_all();
-  if (thread.joinable()) thread.join();
-}
-
-void activation_watch::run() {
-  std::unique_lock lock(mutex_);
-  while (!stopping_) {
-    looks_ = false;
-    auto accounts = accounts_.lock();
-    lock.unlock();
-    const int64_t next = accounts ? accounts->end_activations() : INT64_MAX;
-    accounts.reset();
-    // The clock may be set meanwhile.
-    const auto left = std::clamp<int64_t>(next - observe::wall_seconds(), 1, longest_look_s);
-    lock.lock();
-    wake_.wait_for(lock, std::chrono::seconds(left), [this] { return stopping_ || looks_; });
-  }
-}
-
 result<operator_parts> make_operator_accounts(
   const config::server_options& options, std::weak_ptr<node_context> context,
   std::shared_ptr<session_renewal> renewal, std::function<void(const std::string&)> on_rules) {
@@ -166,14 +123,20 @@ result<operator_parts> make_operator_accounts(
   };
   env.on_changed = [renewal](const std::string& key) { renewal->renew(key); };
   operator_parts parts;
-  parts.activations = std::make_shared<activation_watch>();
+  const auto accounts = std::make_shared<std::weak_ptr<operator_accounts>>();  // set below
+  parts.activations = std::make_shared<timed_task>(lane_id("activations"), [accounts] {
+    const auto all = accounts->lock();
+    const int64_t next = all ? all->end_activations() : INT64_MAX;
+    // The clock may be set meanwhile.
+    return std::chrono::seconds(std::clamp<int64_t>(next - observe::wall_seconds(), 1, longest_look_s));
+  });
   env.on_activation = [watch = std::weak_ptr(parts.activations)] {
-    if (auto there = watch.lock()) there->look();
+    if (auto there = watch.lock()) there->run_within({});
   };
   auto directory = std::dynamic_pointer_cast<directory_source>(*source);
   parts.accounts =
     std::make_shared<operator_accounts>(std::move(*trust), std::move(*source), std::move(env));
-  parts.activations->open(parts.accounts);
+  *accounts = parts.accounts;
   if (directory)
     if (auto stored = store_preloads(*directory, *parts.accounts, options.operators.resolver.preload, {}); !stored)
       return stored.error();

@@ -3,17 +3,16 @@
 // Thread: made before the node runs; afterwards any.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <vector>
 
 #include "actors/auth/claims_requests.hpp"
 #include "actors/auth/operator_accounts.hpp"
 #include "actors/session/node_context.hpp"
 #include "actors/session/session_messages.hpp"
+#include "actors/workers/timed_task.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe {
@@ -36,33 +35,9 @@ private:
   std::shared_ptr<node_context> context_;
 };
 
-/// Has accounts give up what they imported by activations, when these end. A thread, as soon as there
-/// is such an activation. Thread: any.
-class activation_watch {
-public:
-  activation_watch() = default;
-  ~activation_watch() { stop(); }
-  activation_watch(const activation_watch&) = delete;
-  activation_watch& operator=(const activation_watch&) = delete;
-
-  void open(std::weak_ptr<operator_accounts> accounts);
-  /// There is another activation that ends.
-  void look();
-  void stop();
-
-private:
-  void run();
-
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::weak_ptr<operator_accounts> accounts_;
-  bool looks_ = false, stopping_ = false;
-  std::thread thread_;
-};
-
 struct operator_parts {
   std::shared_ptr<operator_accounts> accounts;
-  std::shared_ptr<activation_watch> activations;
+  std::shared_ptr<timed_task> activations;  // ends the imports whose activations have expired
   std::shared_ptr<claims_requests> claims;  // what the resolver is asked over the system account
 };
 

@@ -12,6 +12,7 @@
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/log_fields.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/workers/lane_board.hpp"
 
 namespace troupe {
 
@@ -190,9 +191,12 @@ reload_handle::behavior_type reload_actor(reload_handle::pointer self,
     };
     tell(true);
     reload_answer why;
+    const running_job running("reload");
     try {
+      running.obey_fault();
       why = reload(self->system(), *parts).run();
     } catch (...) {
+      running.note_exception();
       record_refused_reload("internal failure");
       note(false);
       throw;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/observe/counters.hpp"
+#include "actors/observe/lane_snapshot.hpp"
 #include "actors/observe/link_traffic.hpp"
 #include "actors/observe/process_port.hpp"
 #include "config/options.hpp"
@@ -162,6 +163,7 @@ struct actor_snapshot {
   std::optional<link_figures> link = {};
   std::optional<unsigned> reactor = {};         // of a pinned actor
   std::optional<nanoseconds> longest_turn = {}; // of a reactor, lately
+  std::shared_ptr<const lane_snapshot> lane = {};
 };
 
 /// A listener and the address it really got ("-1" ports resolved).

@@ -64,12 +64,12 @@ peer_check::~peer_check() { stop(); }
 void peer_check::stop() {
   stop_.request_stop();
   steps_.stop();
-  if (saver_.joinable()) saver_.join();
+  saver_.stop();
   save();
 }
 
-void peer_check::run(std::function<void()> step) {
-  steps_.run(std::move(step));
+void peer_check::run(std::function<void()> step, failure_handler on_failure) {
+  steps_.run({{}, std::move(step), std::move(on_failure)});
 }
 
 std::optional<observe::ocsp_cache_snapshot> peer_check::cache_counts() {
@@ -181,16 +181,9 @@ void peer_check::obey(const config::ocsp_cache_options& options) {
   save();
   answer_cache fresh(options);
   load(fresh);
-  {
-    std::lock_guard lock(mutex_);
-    cache_ = std::move(fresh);
-    try {
-      if (!saver_.joinable()) saver_ = std::thread([this] { keep_saving(); });
-    } catch (const std::system_error& e) {
-      log::error("No thread to save the OCSP peer cache, it is saved at the end: {}", e.what());
-    }
-  }
-  save_due_.notify_all();
+  std::lock_guard lock(mutex_);
+  cache_ = std::move(fresh);
+  saver_.run_within(options.save_interval);
 }
 
 void peer_check::load(answer_cache& into) {
@@ -213,19 +206,10 @@ void peer_check::load(answer_cache& into) {
   log::info("OCSP peer cache online, type [{}]", into.options().local ? "local" : "none");
 }
 
-void peer_check::keep_saving() {
-  std::unique_lock lock(mutex_);
-  auto told = cache_->options();
-  const std::stop_token stop = stop_.get_token();
-  while (!stop.stop_requested()) {
-    const bool changed =
-      save_due_.wait_for(lock, stop, told.save_interval, [&] { return cache_->options() != told; });
-    told = cache_->options();
-    if (stop.stop_requested() || changed) continue;
-    lock.unlock();
-    save();
-    lock.lock();
-  }
+timed_task::pause peer_check::keep_saving() {
+  save();
+  std::lock_guard lock(mutex_);
+  return cache_->options().save_interval;
 }
 
 void peer_check::save() {

@@ -1,24 +1,21 @@
 // Asks responders about clients' certificates and keeps what they say: the verifier of a node whose
 // tls blocks have ocsp_peer.
 //
-// Steps of handshakes run on threads of its own (wait_pool.hpp), each of which waits for one responder at
-// a time; whose step finds no place is left to the patience of its handshake. `stop` before what the
-// steps need is gone.
+// Steps of handshakes run in a lane, whose threads each wait for one responder at a time. `stop` before
+// what the steps need is gone.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/ocsp/answer_cache.hpp"
 #include "actors/ocsp/peer_core.hpp"
 #include "actors/reactor/peer_verifier.hpp"
+#include "actors/workers/timed_task.hpp"
 
 namespace troupe {
 
@@ -29,7 +26,7 @@ public:
 
   peer_verdict verify(const std::vector<X509*>& chain,
                       const config::ocsp_peer_options& options) override;
-  void run(std::function<void()> step) override;
+  void run(std::function<void()> step, failure_handler on_failure) override;
   std::optional<observe::ocsp_cache_snapshot> cache_counts() override;
 
   /// For the policy in force: reads what was kept when it is first told; later saves, and begins anew
@@ -46,7 +43,7 @@ private:
     std::string subject, fingerprint;
   };
 
-  void keep_saving();
+  timed_task::pause keep_saving();
   link_ruling judge_link(const link& l, const config::ocsp_peer_options& options);
   /// A kept answer that counts; else `was_revoked` tells whether one that does not says so.
   std::optional<ocsp_answer> kept(const link& l, const config::ocsp_peer_options& options,
@@ -55,11 +52,10 @@ private:
   static void load(answer_cache& into);
   void save();
 
-  wait_pool steps_;
+  work_lane steps_{"ocsp-peer"};
   std::mutex mutex_;  // of what follows
-  std::condition_variable_any save_due_;
   std::optional<answer_cache> cache_;  // none before it was told to obey
-  std::thread saver_;
+  timed_task saver_{"ocsp-cache", [this] { return keep_saving(); }};
   std::stop_source stop_;
 };
 

@@ -251,26 +251,26 @@ result<void> staple_watch::store(const watched& w, const std::string& der) {
 void staple_watch::start(std::function<void()> end_node) {
   end_node_ = std::move(end_node);
   for (const std::string_view kind : kinds_) log::info("OCSP Stapling enabled for {} connections", kind);
-  thread_ = std::thread([this] { run(); });
+  task_.run_within({});
 }
 
 void staple_watch::stop() {
   stop_.request_stop();
-  if (thread_.joinable()) thread_.join();
+  task_.stop();
   end_node_ = nullptr;
 }
 
-void staple_watch::run() {
-  const std::stop_token stop = stop_.get_token();
-  while (!stop.stop_requested()) {
-    std::chrono::nanoseconds pause = 24h;
-    for (auto& w : watched_) {
-      if (w->schedule.asks(moment_of_now(), w->take_wanted()) && !look_again(*w)) return end_node_();
-      pause = std::min(pause, w->schedule.sleeps(moment_of_now()));
+timed_task::pause staple_watch::refresh() {
+  std::chrono::nanoseconds pause = 24h;
+  for (auto& w : watched_) {
+    if (stop_.stop_requested()) return std::nullopt;
+    if (w->schedule.asks(moment_of_now(), w->take_wanted()) && !look_again(*w)) {
+      end_node_();
+      return std::nullopt;
     }
-    std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, stop, pause, [] { return false; });
+    pause = std::min(pause, w->schedule.sleeps(moment_of_now()));
   }
+  return pause;
 }
 
 bool staple_watch::look_again(watched& w) {

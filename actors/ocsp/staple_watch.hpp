@@ -1,22 +1,20 @@
 // Keeps the OCSP answers of a configuration's certificates fresh: asks the responders before anybody
-// connects, then again from time to time, on a thread of its own.
+// connects, then again from time to time, as a timed task.
 //
 // Made and prepared on the thread that starts or reloads the node, which may wait; started once its
 // configuration is in force, stopped when it no longer is. Answers are kept in
 // `<store_dir>/ocsp/<hex SHA-256 of the certificate>`, as by the NATS server.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "actors/ocsp/staple_core.hpp"
 #include "actors/reactor/tls_context.hpp"
+#include "actors/workers/timed_task.hpp"
 #include "config/options.hpp"
 
 namespace troupe {
@@ -38,7 +36,7 @@ public:
   staple_watch(const staple_watch&) = delete;
   staple_watch& operator=(const staple_watch&) = delete;
 
-  /// `end_node` is called, on the watch's thread, when a certificate must no longer be used.
+  /// `end_node` is called, in the watch's lane, when a certificate must no longer be used.
   void start(std::function<void()> end_node);
   /// Returns at once.
   void stop();
@@ -51,7 +49,7 @@ private:
   result<ocsp_answer> ask(watched& w);
   result<ocsp_answer> accept(watched& w, std::string der);
   result<void> store(const watched& w, const std::string& der);
-  void run();
+  timed_task::pause refresh();
   /// False: the node ends.
   bool look_again(watched& w);
 
@@ -63,9 +61,7 @@ private:
   std::function<void()> end_node_;
   std::stop_source stop_;
   std::stop_callback<std::function<void()>> with_node_;
-  std::mutex mutex_;
-  std::condition_variable_any wake_;
-  std::thread thread_;
+  timed_task task_{"ocsp-staple", [this] { return refresh(); }};
 };
 
 } // namespace troupe

@@ -1,6 +1,7 @@
 #include "actors/raft/group_member.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 #include <variant>
 
@@ -48,15 +49,22 @@ bool is_established_append(const raft_message& message) {
 } // namespace
 
 struct group_member::return_path {
-  const std::function<void(std::function<void()>)> courier;
-  group_member* member; // on its reactor only; nullptr once it has ended
+  void send(log_result::outcome what) const { to_owner({member, std::move(what)}); }
+
+  static inline std::atomic<std::uint64_t> members{0};
+  const std::function<void(log_result)> to_owner;
+  const job_owner owner;
+  const std::uint64_t member = ++members;
 };
 
 group_member::group_member(member_setup setup, member_calls calls)
     : group_(setup.group), lane_(setup.lane), label_(std::move(setup.label)), port_(*setup.port),
       log_(setup.log), lineage_(setup.lineage), wake_(std::move(calls.wake)),
-      return_path_(std::make_shared<return_path>(return_path{std::move(calls.courier), this})),
-      core_(core_setup_of(setup, wake_from_any_thread()), now()),
+      return_path_(std::make_shared<return_path>(
+          return_path{std::move(calls.send), std::move(setup.owner)})),
+      core_(
+          core_setup_of(setup, [path = return_path_] { path->send(log_result::budget_changed{}); }),
+          now()),
       timer_([](void* self, nanos) { static_cast<group_member*>(self)->wake_(); }, this) {
   if (lineage_ != nullptr && is_sole_voter(*this)) lineage_->on_sole_voter(group_);
   port_.attach(group_, *this);
@@ -64,18 +72,9 @@ group_member::group_member(member_setup setup, member_calls calls)
 }
 
 group_member::~group_member() {
-  return_path_->member = nullptr;
   port_.detach(group_);
   for (const addressed_message& last : core_.stop())
     send(last);
-}
-
-std::function<void()> group_member::wake_from_any_thread() const {
-  return [path = return_path_] {
-    path->courier([path] {
-      if (path->member != nullptr) path->member->wake_();
-    });
-  };
 }
 
 void group_member::wake_soon() { port_.home().timers().arm(timer_, now()); }
@@ -115,41 +114,34 @@ bool group_member::send(const addressed_message& what) {
 void group_member::write(storage::log_write what) {
   what.group = group_;
   std::function<void()> synced;
-  if (what.is_lazy)
-    synced = [path = return_path_] {
-      path->courier([path] {
-        if (path->member == nullptr) return;
-        path->member->core_.on_synced();
-        path->member->wake_();
-      });
-    };
-  auto done = [path = return_path_](const result<void>& outcome) {
-    path->courier([path, outcome] {
-      group_member* member = path->member;
-      if (member == nullptr) return;
-      if (outcome) member->core_.on_written();
-      else member->fail(outcome.error().context);
-      member->wake_();
-    });
+  if (what.is_lazy) synced = [path = return_path_] { path->send(log_result::synced{}); };
+  auto done = [path = return_path_](const result<void>& how) {
+    path->send(log_result::written{how});
   };
   log_->write(std::move(what), std::move(done), std::move(synced));
 }
 
 void group_member::read(const read_order& order) {
-  log_->read(group_, order.from, order.most_bytes,
-             [path = return_path_, order](result<std::vector<log_entry>> outcome) {
-               path->courier([path, order, outcome = std::move(outcome)]() mutable {
-                 group_member* member = path->member;
-                 if (member == nullptr) return;
-                 std::vector<log_entry> entries;
-                 if (outcome) entries = std::move(*outcome);
-                 if (!member->core_.on_read(order, std::move(entries)))
-                   member->fail("entry " + std::to_string(value(order.from))
-                                + " cannot be read from the log: "
-                                + (outcome ? "another one is there" : outcome.error().context));
-                 member->wake_();
-               });
-             });
+  const auto done = [path = return_path_, order](result<std::vector<log_entry>> entries) {
+    path->send(log_result::read{order, std::move(entries)});
+  };
+  log_->read(group_, order.from, order.most_bytes, done, return_path_->owner);
+}
+
+void group_member::take(log_result& done) {
+  if (done.member != return_path_->member) return;
+  if (const auto* written = std::get_if<log_result::written>(&done.what)) {
+    if (written->how) core_.on_written();
+    else fail(written->how.error().context);
+  } else if (auto* got = std::get_if<log_result::read>(&done.what)) {
+    auto& [order, entries] = *got;
+    if (!core_.on_read(order, entries ? std::move(*entries) : std::vector<log_entry>()))
+      fail("entry " + std::to_string(value(order.from)) + " cannot be read from the log: "
+           + (entries ? "another one is there" : entries.error().context));
+  } else if (std::holds_alternative<log_result::synced>(done.what)) {
+    core_.on_synced();
+  }
+  wake_();
 }
 
 void group_member::fail(const std::string& reason) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/raft/dispute_core.hpp"
+#include "actors/raft/log_result.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "actors/raft/raft_port.hpp"
@@ -27,6 +28,7 @@ struct member_setup {
   group_id group{};
   lane_number lane{};
   std::string label; // for the server's log
+  job_owner owner;   // of its reads
   raft_port* port = nullptr;
   log_writer* log = nullptr; // nullptr: entries are kept in memory only, up to a bound
   storage::stored_group stored;
@@ -41,8 +43,8 @@ struct member_setup {
 struct member_calls {
   /// There is work for `advance`. Called on the member's reactor.
   std::function<void()> wake;
-  /// Any thread: runs the function on the member's reactor, unless the owner has ended.
-  std::function<void(std::function<void()>)> courier;
+  /// Any thread: sends the result to the owner, which passes it to `take`.
+  std::function<void(log_result)> send;
 };
 
 /// Sent beside the log: may be lost or repeated.
@@ -63,6 +65,8 @@ public:
   /// Outside of matches, at the end of the owner's turn: sends and writes all that the turn has
   /// brought, so that one message and one write serve many entries. Has its own timer.
   void advance();
+  /// Takes the result of a job of the log, unless it is for an earlier member.
+  void take(log_result& done);
 
   // State.
 
@@ -223,7 +227,6 @@ private:
     if (core_.on_piece(from)) wake_();
   }
   void on_admitted() override { wake_(); }
-  std::function<void()> wake_from_any_thread() const;
   void keep_note(node_id from, std::string_view body);
   bool send(const addressed_message& what);
   void write(storage::log_write what);
@@ -233,7 +236,7 @@ private:
   void wake_soon();
   core_time now() const { return port_.home().now(); }
 
-  /// Lets the log's threads reach the member for as long as it exists.
+  /// Lets the log's threads send results, also after the member has ended.
   struct return_path;
 
   const group_id group_;

@@ -31,6 +31,7 @@ log_writer::~log_writer() {
   }
   reads_.stop();
   commits_.stop();
+  lane_board::add_waiting("raft-log", -std::ssize(submitted_.writes));
 }
 
 storage::stored_group log_writer::load(group_id group) {
@@ -62,26 +63,24 @@ void log_writer::write(storage::log_write what, write_callback done, std::functi
   if (is_stopped_) return;
   submitted_.writes.push_back(std::move(what));
   submitted_.callbacks.push_back({std::move(done), std::move(synced)});
+  lane_board::add_waiting("raft-log", 1);
   schedule(std::move(lock));
 }
 
 void log_writer::read(group_id group, log_index from, std::size_t most_bytes,
-                      const std::function<void(result<std::vector<log_entry>>)>& done) {
-  const auto is_stopped = [this] {
-    const std::lock_guard lock{mutex_};
-    return is_stopped_;
-  };
-  if (is_stopped()) return;
-  const bool is_taken = reads_.run([this, group, from, most_bytes, done] {
+                      const std::function<void(result<std::vector<log_entry>>)>& done,
+                      job_owner owner) {
+  const auto work = [this, group, from, most_bytes, done] {
     auto entries = log_->read(group, from, most_bytes);
     if (!entries && entries.error().code != errc::not_found) {
       const std::lock_guard lock{mutex_};
       if (!failure_) failure_ = entries.error();
     }
     done(std::move(entries));
-  });
-  if (!is_taken && !is_stopped())
-    done(error{errc::unavailable, "no thread is available to read the log"});
+  };
+  reads_.run({std::move(owner), work, [this, done](const error& why) {
+                if (!reads_.stopping()) done(why);
+              }});
 }
 
 void log_writer::tick() {
@@ -110,13 +109,15 @@ void log_writer::stop() {
   commits_.stop();
 }
 
-/// Without room only a tick tries again. If the pool has no thread, so does the next call.
+/// Without room only a tick tries again. If the lane has no thread, so does the next call.
 void log_writer::schedule(std::unique_lock<std::mutex> lock) {
   const bool has_work = is_tick_due_ || (!submitted_.writes.empty() && !lacks_room_);
   if (!has_work || is_scheduled_ || is_stopped_ || callers_ > 0) return;
   is_scheduled_ = true;
   lock.unlock();
-  if (commits_.run([this] { run_round(); })) return;
+  if (commits_.try_run(
+          {{}, [this] { run_round(); }, [this](const error& why) { on_round_failed(why); }}))
+    return;
   lock.lock();
   is_scheduled_ = false;
 }
@@ -133,6 +134,13 @@ void log_writer::run_round() {
   }
   is_scheduled_ = false;
   schedule(std::move(lock));
+}
+
+/// The log's state is unknown after an exception. The next round fails all writes that wait.
+void log_writer::on_round_failed(const error& why) {
+  const std::lock_guard lock{mutex_};
+  if (!failure_) failure_ = error{errc::io_failed, why.context};
+  is_scheduled_ = false; // the next tick brings that round
 }
 
 void log_writer::commit_here(const std::function<void()>& then) {
@@ -152,6 +160,7 @@ void log_writer::commit_waiting() {
     const std::lock_guard lock{mutex_};
     std::ranges::move(submitted_.writes, std::back_inserter(taken_.writes));
     std::ranges::move(submitted_.callbacks, std::back_inserter(taken_.callbacks));
+    lane_board::add_waiting("raft-log", -std::ssize(submitted_.writes));
     submitted_.writes.clear();
     submitted_.callbacks.clear();
   }

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "protocol/result.hpp"
 #include "storage/log/log_records.hpp"
 #include "storage/log/node_log.hpp"
@@ -49,7 +49,7 @@ public:
   /// Durable entries from `from` on: at least one, and no more once they have `most_bytes`.
   /// `not_found`: the log has dropped them.
   void read(group_id group, log_index from, std::size_t most_bytes,
-            const std::function<void(result<std::vector<log_entry>>)>& done);
+            const std::function<void(result<std::vector<log_entry>>)>& done, job_owner owner = {});
   /// Several times a second: confirms the last frame, retires parts, looks for room.
   void tick();
   log_health health() const;
@@ -69,6 +69,7 @@ private:
 
   void schedule(std::unique_lock<std::mutex> lock);
   void run_round();
+  void on_round_failed(const error& why);
   /// Commits what waits on the calling thread, and calls `then` before the next commit.
   void commit_here(const std::function<void()>& then);
   // Under `commit_mutex_`:
@@ -89,7 +90,7 @@ private:
   std::size_t callers_ = 0; // in commit_here(); no round is scheduled, or they could starve
   bool is_scheduled_ = false, is_tick_due_ = false, lacks_room_ = false, is_stopped_ = false;
 
-  wait_pool commits_{1, 4096, "raft-log"}, reads_{1, std::size_t{1} << 20};
+  work_lane commits_{"raft-log"}, reads_{"raft-read"};
 };
 
 } // namespace troupe::raft

@@ -81,7 +81,11 @@ beat store_lineage::complete(beat own, std::chrono::nanoseconds now) {
   core_.fill(own, log_->frames());
   if (!is_saving_ && (core_.take_urgency() || now >= save_at_) && core_.has_changes()) {
     save_at_ = now + lineage_save_interval;
-    is_saving_ = thread_.run([this] { save(); });
+    const auto try_later = [this](const error&) {
+      const std::lock_guard again(mutex_);
+      is_saving_ = false;
+    };
+    is_saving_ = static_cast<bool>(lane_.try_run({{}, [this] { save(); }, try_later}));
   }
   return own;
 }
@@ -102,7 +106,7 @@ void store_lineage::save() {
 }
 
 void store_lineage::close() {
-  thread_.stop();
+  lane_.stop();
   {
     const std::lock_guard lock(mutex_);
     if (!core_.has_changes()) return;

@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/raft/lineage_core.hpp"
 #include "actors/raft/log_writer.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "storage/store_directory.hpp"
 
 namespace troupe::raft {
@@ -70,7 +70,7 @@ private:
   std::set<std::uint64_t> stored_streams_;
   std::chrono::nanoseconds save_at_{};
   bool is_saving_ = false, has_failed_ = false;
-  wait_pool thread_{1, 16, "raft-peers"};
+  work_lane lane_{"raft-peers"};
 };
 
 } // namespace troupe::raft

@@ -13,6 +13,7 @@
 
 #include "actors/observe/snapshots.hpp"
 #include "config/security_options.hpp"
+#include "protocol/result.hpp"
 
 namespace troupe {
 
@@ -38,8 +39,8 @@ public:
   /// certificate first, up to the one that is trusted.
   virtual peer_verdict verify(const std::vector<X509*>& chain,
                               const config::ocsp_peer_options& options) = 0;
-  /// Any thread. The step runs on a thread of the verifier, or never: when too many wait, or it stops.
-  virtual void run(std::function<void()> step) = 0;
+  /// Runs the step in the verifier's lane. `on_failure` gets its refusal or exception. Any thread.
+  virtual void run(std::function<void()> step, std::function<void(const error&)> on_failure) = 0;
   /// Nothing where answers are not kept.
   virtual std::optional<observe::ocsp_cache_snapshot> cache_counts() = 0;
 };

@@ -10,6 +10,7 @@
 #include <iterator>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/weak_handle.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/publish_sender.hpp"
 #include "actors/session/client_connection.hpp"
@@ -58,6 +59,7 @@ client_hub::behavior_type client_hub::make_behavior() {
     [this](const outside_question& what) {
       ask_service(what.question, login_waiter{what.tell, [] { return false; }});
     },
+    [this](const costly_job_done& job) { (job.is_login ? logins_ : handshakes_).on_job_done(job.how); },
     [this](const routing::untaken_request& what) {
       if (routing::exchange* e = node_->accounts->exchange_of(home().index()))
         e->give_up_untaken(what.waiting);
@@ -126,25 +128,18 @@ void client_hub::on_exit() {
 
 /// A helper that failed is made anew when it is needed; who waits for it has its own patience.
 void client_hub::on_down(const caf::down_msg& msg) {
-  hub_helper* who = nullptr;
-  for (costly_work* work : {&logins_, &handshakes_})
-    if (work->on_down(msg.source)) who = &work->helper;
-  if (asker_.handle && msg.source == asker_.handle.address()) {
-    asker_ = {};
-    who = &asking_;
-  }
-  if (!who) return;
-  ++who->ends;
-  who->last_error = system().render(msg.reason);
-  log::error("Reactor {}: {} failed: {}", home().index(), who->what, who->last_error);
-  if (!helpers_budget_.spend(steady_now()))
-    quit(caf::make_error(caf::sec::runtime_error,
-                         std::string(who->what) + ": " + who->last_error + ", too often"));
+  if (!asker_.handle || msg.source != asker_.handle.address()) return;
+  asker_ = {};
+  on_helper_failed(asking_, system().render(msg.reason));
 }
 
-void client_hub::no_thread_for(hub_helper& one, const std::system_error& why) {
-  one.last_error = std::string("no thread: ") + why.what();
-  log::error("Reactor {}: {} has no thread: {}", home().index(), one.what, why.what());
+void client_hub::on_helper_failed(hub_helper& who, std::string why) {
+  ++who.ends;
+  who.last_error = std::move(why);
+  log::error("Reactor {}: {} failed: {}", home().index(), who.what, who.last_error);
+  if (!helpers_budget_.spend(steady_now()))
+    end_with(caf::make_error(caf::sec::runtime_error,
+                             std::string(who.what) + ": " + who.last_error + ", too often"));
 }
 
 void client_hub::report_throttled(tls_context_ptr tls) {
@@ -174,45 +169,27 @@ void client_hub::check_elsewhere(const auth_decision& deferred, client_handle cl
   logins_.admit(who, [this, client, tell, is_brief, work = deferred.work](bool in_time) {
     if (!in_time) return caf::anon_send(client, close_one{{}, closed_reason::client_closed});
     const auto decision = std::make_shared<auth_decision>();
-    const auto check = [work, decision] {
-      try {
-        *decision = work();
-      } catch (const std::exception& e) {
-        *decision = auth_decision::refuse(std::string("the check failed: ") + e.what());
-      }
+    const auto done = [tell, decision](const result<void>& how) {
+      tell(how ? std::move(*decision) : auth_decision::refuse("the check failed: " + how.error().context));
     };
-    try {
-      logins_.run(check, [tell, decision] { tell(std::move(*decision)); }, is_brief);
-    } catch (const std::system_error& e) {
-      no_thread_for(logins_.helper, e);
-      tell(auth_decision::refuse(std::string("no thread to check it on: ") + e.what()));
-    }
+    if (const auto taken = logins_.run([work, decision] { *decision = work(); }, done, is_brief); !taken)
+      done(taken);
   });
 }
 
 void client_hub::step_elsewhere(handshake_step step, client_handle client) {
-  const auto done = [client = std::move(client)] { caf::anon_send(client, step_done{}); };
-  const auto work = [run = std::move(step.run)] {
-    try {
-      run();
-    } catch (const std::exception& e) {
-      log::error("a step of a TLS handshake failed: {}", e.what());
-    }
+  const auto done = [client = std::move(client)](const result<void>& how) {
+    if (how) caf::anon_send(client, step_done{});
+    else fail_owner(client.address())(how.error());
+  };
+  const auto work_and_tell = [work = step.run, done] {
+    work();
+    done({});
   };
   // A step that waits for web servers must not hold up others.
-  if (step.waits_for)
-    return step.waits_for->run([work, done] {
-      work();
-      done();
-    });
-  try {
-    handshakes_.run(work, done);
-  } catch (const std::system_error& e) {
-    // It takes well below a millisecond: better here than not at all.
-    no_thread_for(handshakes_.helper, e);
-    work();
-    done();
-  }
+  if (step.waits_for) return step.waits_for->run(work_and_tell, done);
+  // It takes well below a millisecond: without a thread, better here than not at all.
+  if (!handshakes_.run(std::move(step.run), done)) work_and_tell();
 }
 
 void client_hub::login_question::refuse(const std::string& why) const {

@@ -96,6 +96,8 @@ public:
   costly_work& logins() { return logins_; }
   /// The TLS handshakes: a client waits until its own may begin, and then for no one else.
   costly_work& handshakes() { return handshakes_; }
+  /// Counts a failure of a helper. Too many of them end the hub.
+  void on_helper_failed(hub_helper& who, std::string why);
   /// A handshake came too soon after too many: within a second the log tells how many did.
   void report_throttled(tls_context_ptr tls);
   /// An exception has closed a connection: for /actorz.
@@ -144,7 +146,6 @@ private:
   void ask_again();
   static void unasked_timer_fired(void* self, nanos now);
   void on_down(const caf::down_msg& msg);
-  void no_thread_for(hub_helper& one, const std::system_error& why);
   void describe_helpers(std::vector<observe::actor_snapshot>& to) const;
   void obey(const node_policy_ptr& policy);
   void have_some_obey();
@@ -213,7 +214,8 @@ private:
   std::string last_failure_;
   restart_budget helpers_budget_;  // of all three
   // As much at once as keeps the threads busy until the reactor's next turn, and is over within some 10 ms.
-  costly_work logins_{*this, "login worker", 2}, handshakes_{*this, "handshake worker", 8};
+  costly_work logins_{*this, "login worker", "login", 2};
+  costly_work handshakes_{*this, "handshake worker", "handshake", 8};
   hub_helper asking_{"client for auth callout"};
 };
 

@@ -1,32 +1,13 @@
 #include "actors/session/costly_work.hpp"
 
-#include <caf/send.hpp>
-#include <openssl/crypto.h>
-
-#include <exception>
 #include <utility>
 
-#include "actors/reactor/own_thread.hpp"
-#include "actors/reactor/pinned_actor.hpp"
+#include "actors/observe/logger.hpp"
+#include "actors/reactor/weak_handle.hpp"
 #include "actors/session/client_hub.hpp"
+#include "protocol/rollback.hpp"
 
 namespace troupe {
-
-namespace {
-
-/// The unit is for CAF, which refers to null when a function has no argument of its own.
-// NOLINTNEXTLINE(performance-unnecessary-value-param)
-worker_handle::behavior_type client_worker(worker_handle::pointer self, caf::unit_t) {
-  self->set_exception_handler([](std::exception_ptr& failure) { return error_of(failure); });
-  // CAF counts its thread as gone a moment before it is: at the process's end nobody else would.
-  self->attach_functor([](const caf::error&) { OPENSSL_thread_stop(); });
-  return {
-      // What it holds is let go of here: a client is told when nobody else has a hand on its stage.
-      [](const work_ptr& work) { std::exchange(*work, {})(); },
-  };
-}
-
-} // namespace
 
 void costly_work::admit(client who, begin job) {
   if (!busy()) return job(true);
@@ -35,36 +16,60 @@ void costly_work::admit(client who, begin job) {
 
 void costly_work::half_closed(client who) { waiting_.half_closed(who, hub_.home().now()); }
 
-void costly_work::run(std::function<void()> work, std::function<void()> done, bool is_brief) {
-  if (!worker_) {
-    worker_ = spawn_on_thread<caf::monitored>(hub_.system(), hub_, client_worker, caf::unit);
-    add_fault_target({worker_.address(), std::string(helper.what)});
-    helper.since = steady_now();
-    ++generation_;
-  }
-  const size_t weight = is_brief ? 1 : usual_weight;
-  under_way_ += weight;
-  const auto told = [this, done = std::move(done), generation = generation_, weight] {
-    if (generation == generation_ && under_way_ > 0) under_way_ -= weight;
-    done();
-    go_on_later();
+/// `troupe fail` counts a failure of this helper against the hub's budget. Its jobs go on.
+template <costly_work& (client_hub::*Work)()>
+void costly_work::become_fault_target() {
+  using actor = caf::abstract_actor;
+  const auto label = [](actor& hub) -> std::string {
+    const costly_work& work = (static_cast<client_hub&>(hub).*Work)();
+    return work.runs_ ? work.helper.what : "";
   };
-  hub_.request(worker_, caf::infinite, std::make_shared<std::function<void()>>(std::move(work)))
-      .then(told, [told](const caf::error&) { told(); });
+  const auto inject = [](actor& hub) {
+    costly_work& work = (static_cast<client_hub&>(hub).*Work)();
+    work.runs_ = false;
+    work.hub_.on_helper_failed(work.helper, injected_failure().what());
+  };
+  add_fault_target({hub_.address(), helper.what, &hub_.home(), label, inject});
 }
 
-bool costly_work::on_down(const caf::actor_addr& who) {
-  if (!worker_ || who != worker_.address()) return false;
-  worker_ = nullptr;
-  under_way_ = 0;
+result<void> costly_work::run(std::function<void()> work, on_done done, bool is_brief) {
+  const bool is_login = this == &hub_.logins();
+  const auto tell = [send = weak_handle<hub_handle>{hub_.address()}, is_login](result<void> how) {
+    send(costly_job_done{is_login, std::move(how)});
+  };
+  // A client is told only when the job no longer holds a part of its connection.
+  auto job = [work = std::move(work), tell]() mutable {
+    std::exchange(work, {})();
+    tell({});
+  };
+  jobs_.emplace_back(std::move(done), is_brief ? 1 : usual_weight);
+  rollback forget([this] { jobs_.pop_back(); });
+  if (auto taken = lane_.try_run({{}, std::move(job), tell}); !taken) {
+    helper.last_error = taken.error().context;
+    log::error("Reactor {}: {} has {}", hub_.home().index(), helper.what, helper.last_error);
+    return taken;
+  }
+  forget.keep();
+  under_way_ += jobs_.back().second;
+  if (std::exchange(runs_, true)) return {};
+  helper.since = steady_now();
+  if (is_login) become_fault_target<&client_hub::logins>();
+  else become_fault_target<&client_hub::handshakes>();
+  return {};
+}
+
+void costly_work::on_job_done(const result<void>& how) {
+  const auto [done, weight] = std::move(jobs_.front());
+  jobs_.pop_front();
+  under_way_ -= weight;
+  done(how);
   go_on_later();
-  return true;
 }
 
 void costly_work::stop() {
   waiting_.clear();
-  if (worker_) anon_send_exit(worker_, caf::exit_reason::user_shutdown);
-  worker_ = nullptr;
+  lane_.stop();
+  jobs_.clear();
 }
 
 /// Whose turn comes may read from its socket, which no message's handler may do.

@@ -21,6 +21,7 @@
 #include "actors/session/account_census.hpp"
 #include "actors/session/node_context.hpp"
 #include "protocol/client/error_text.hpp"
+#include "protocol/result.hpp"
 
 namespace troupe::routing {
 struct measured_answer;
@@ -146,6 +147,11 @@ struct outside_question {
 
 /// A step of a handshake that was done elsewhere has ended.
 struct step_done {};
+/// A job of a hub's `costly_work` has ended.
+struct costly_job_done {
+  bool is_login = false;
+  result<void> how{};  // its exception, if any
+};
 
 using client_handle = caf::typed_actor<
   // The answer to a login.
@@ -164,6 +170,7 @@ using hub_handle = caf::typed_actor<
   // Back-pressure from consumers on other reactors.
   caf::reacts_to<pace_producer>,
   caf::reacts_to<outside_question>,
+  caf::reacts_to<costly_job_done>,
   // Nobody took a request of a client here, wherever it went.
   caf::reacts_to<routing::untaken_request>,
   // Servers of the cluster came or went.
@@ -202,6 +209,7 @@ void wait_until_obeyed(const std::vector<hub_handle>& hubs);
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::login_verdict_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::step_done)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::costly_job_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::accepted_socket_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::node_policy_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::pace_producer)

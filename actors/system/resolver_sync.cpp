@@ -10,19 +10,9 @@
 namespace troupe {
 namespace {
 
-constexpr size_t most_unmerged_packs = 256 * 1024;
 constexpr size_t most_unmerged_bytes = size_t{256} * 1024 * 1024;
 /// The timer fires at least this often, so that it follows a reloaded `interval`.
 constexpr nanos longest_sync_sleep = std::chrono::seconds(1);
-
-template <class Job>
-void log_sync_failure(Job&& job) {
-  try {
-    job();
-  } catch (const std::exception& e) {
-    log::error("DirResolver - Synchronisation failed: {}", e.what());
-  }
-}
 
 } // namespace
 
@@ -31,7 +21,7 @@ resolver_sync::resolver_sync(std::shared_ptr<claims_requests> claims,
                              routing::spawned_internal_client client, routing::account_ptr system)
     : claims_(std::move(claims)), context_(std::move(context)), client_(std::move(client)),
       system_(std::move(system)), inbox_(resolver_inbox_prefix + nuid().next()),
-      timer_(timer_fired, this), merges_(1, most_unmerged_packs) {}
+      timer_(timer_fired, this) {}
 
 void resolver_sync::open() {
   client_.direct->subscribe(system_, inbox_, {}, [this](const auto& m) { on_pack(m); });
@@ -115,7 +105,7 @@ void resolver_sync::timer_fired(void* self, nanos now) {
 void resolver_sync::sync() {
   synced_at_ = client_.direct->place().now();
   if (closed_ || preparing_.exchange(true)) return;
-  if (!merges_.run([this] { log_sync_failure([this] { request_pack(); }); })) preparing_ = false;
+  merges_.run({{}, [this] { request_pack(); }, [this](const error&) { preparing_ = false; }});
 }
 
 void resolver_sync::request_pack() {
@@ -138,10 +128,11 @@ void resolver_sync::on_pack(const routing::internal_message& m) {
   const size_t bytes = m.body().size();
   if (bytes == 0) return; // the end of the reply
   const auto job = [this, pack = std::string(m.body())] {
-    log_sync_failure([&] { merge(pack); });
+    merge(pack);
     unmerged_bytes_ -= pack.size();
   };
-  if ((unmerged_bytes_ += bytes) <= most_unmerged_bytes && merges_.run(job)) return;
+  const auto drop = [this, bytes](const error&) { unmerged_bytes_ -= bytes; };
+  if ((unmerged_bytes_ += bytes) <= most_unmerged_bytes) return merges_.run({{}, job, drop});
   unmerged_bytes_ -= bytes;
   log::debug("DirResolver - Merging lags behind: an account waits for the next synchronisation");
 }

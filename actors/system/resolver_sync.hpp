@@ -15,9 +15,9 @@
 #include <string>
 
 #include "actors/auth/claims_requests.hpp"
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/routing/internal_client.hpp"
 #include "actors/session/node_context.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe {
 
@@ -64,7 +64,7 @@ private:
   std::atomic<uint64_t> last_lookup_{0};
   std::atomic<size_t> unmerged_bytes_{0};
   std::atomic<bool> preparing_{false}, closed_{false};
-  wait_pool merges_; // last: its thread uses the rest
+  work_lane merges_{"resolver-sync"}; // last: its thread uses the rest
 };
 
 } // namespace troupe

@@ -2,13 +2,11 @@
 #include "actors/system/system_service.hpp"
 
 #include <caf/send.hpp>
-#include <caf/typed_event_based_actor.hpp>
 
 #include <algorithm>
 #include <utility>
 
 #include "actors/observe/logger.hpp"
-#include "actors/reactor/own_thread.hpp"
 #include "actors/session/protocol_trace.hpp"
 #include "actors/system/resolver_sync.hpp"
 #include "config/feature_flags.hpp"
@@ -30,21 +28,11 @@ constexpr nanos tick_every = 5s;
 constexpr nanos first_statsz = 250ms;
 constexpr nanos statsz_every = 10s;
 constexpr nanos statsz_apart = 1s;
-/// Requests that may wait, and threads that answer them.
-constexpr size_t max_waiting = 1024;
-constexpr size_t max_workers = 4;
 
 constexpr std::string_view account_auth_error_subject = "$SYS.ACCOUNT.CLIENT.AUTH.ERR";
 
 std::string account_subject(const std::string& account, std::string_view what) {
   return "$SYS.ACCOUNT." + account + "." + std::string(what);
-}
-
-// The unit is for CAF, which refers to null when a function has no argument of its own.
-system_worker_handle::behavior_type system_worker(system_worker_handle::pointer, caf::unit_t) {
-  return {[](const system_job_ptr& job) {
-    (*job)();
-  }};
 }
 
 } // namespace
@@ -137,12 +125,7 @@ void system_service::end_client() {
 void system_service::close() {
   silent_ = true;
   if (resolver_) resolver_->stop();
-  std::unique_lock lock(jobs_mutex_);
-  closed_ = true;
-  jobs_.clear();
-  none_runs_.wait(lock, [this] { return running_ == 0; });
-  for (const system_worker_handle& worker : workers_)
-    caf::anon_send_exit(worker, caf::exit_reason::user_shutdown);
+  lane_.stop();
 }
 
 // -- anywhere --------------------------------------------------------------------------------------
@@ -394,64 +377,18 @@ void system_service::on_statsz(nanos now) {
 }
 
 observe::queue_snapshot system_service::requests() {
-  std::lock_guard lock(jobs_mutex_);
-  return {"System recvQ", jobs_.size(), running_};
+  const observe::lane_snapshot lane = lane_board::report(steady_now())[lane_id("system").index];
+  return {"System recvQ", lane.waiting, lane.running};
 }
 
-bool system_service::do_elsewhere(std::function<void()> job) {
-  std::lock_guard lock(jobs_mutex_);
-  if (closed_) return true;  // nobody waits for it any more
-  if (jobs_.size() >= max_waiting) return false;
-  jobs_.push_back(std::move(job));
-  if (!idle_workers_.empty()) {
-    const size_t index = idle_workers_.back();
-    idle_workers_.pop_back();
-    wake_worker(index);
-  } else if (workers_.size() < max_workers && !add_worker()) {
-    jobs_.pop_back();
-    return false;
-  }
-  return true;
-}
-
-/// False: there is no thread for it, and none that will see to what waits.
-bool system_service::add_worker() {
-  try {
-    workers_.push_back(spawn_on_thread(*parts_.system, *parts_.system, system_worker, caf::unit));
-  } catch (const std::system_error& e) {
-    log::error("System account: no thread for requests: {}", e.what());
-    return !workers_.empty();
-  }
-  wake_worker(workers_.size() - 1);
-  return true;
-}
-
-void system_service::wake_worker(size_t index) {
-  auto task = std::make_shared<const std::function<void()>>(
-    [self = shared_from_this(), index] { self->work_off(index); });
-  caf::anon_send(workers_[index], std::move(task));
-}
-
-void system_service::work_off(size_t index) {
-  std::unique_lock lock(jobs_mutex_);
-  while (!closed_ && !jobs_.empty()) {
-    auto job = std::move(jobs_.front());
-    jobs_.pop_front();
-    ++running_;
-    lock.unlock();
-    try {
-      job();
-    } catch (const std::exception& e) {
-      log::error("System account: a request failed: {}", e.what());
-    } catch (...) {
-      log::error("System account: a request failed");
-    }
-    job = nullptr;
-    lock.lock();
-    --running_;
-  }
-  idle_workers_.push_back(index);
-  if (running_ == 0) none_runs_.notify_all();
+void system_service::do_elsewhere(std::function<void()> job, const std::string& reply) {
+  const auto refuse = [this, reply](int code, std::string_view why) {
+    if (!reply.empty()) answer(reply, refusal_json(card(), mark(), code, why));
+  };
+  const auto taken = lane_.try_run({{}, std::move(job), [refuse](const error& why) { refuse(500, why.context); }});
+  if (taken || lane_.stopping()) return;
+  if (taken.error().code == errc::unavailable) log::error("System account: no thread for requests");
+  refuse(503, "too many system requests are waiting, or there is no thread for them");
 }
 
 void system_service::on_request(const routing::internal_message& m) {
@@ -482,10 +419,7 @@ void system_service::on_request(const routing::internal_message& m) {
   w.requester = m.producer;
   if (auto value = find_header(m.headers(), "Accept-Encoding")) w.encoding = accepted_encoding(*value);
   if (auto value = find_header(m.headers(), "Nats-Request-Info")) w.client_info = std::string(*value);
-  const std::string reply_to = m.reply;
-  if (!do_elsewhere([this, w = std::move(w)]() mutable { serve(w); }) && !reply_to.empty())
-    answer(reply_to, refusal_json(card(), mark(), 503, "too many system requests are waiting, or there is "
-                                                       "no thread for them"));
+  do_elsewhere([this, w = std::move(w)]() mutable { serve(w); }, m.reply);
 }
 
 } // namespace troupe

@@ -10,12 +10,8 @@
 #pragma once
 
 #include <caf/actor_system.hpp>
-#include <caf/allowed_unsafe_message_type.hpp>
-#include <caf/typed_actor.hpp>
 
 #include <atomic>
-#include <condition_variable>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -33,6 +29,7 @@
 #include "actors/system/peer_watch.hpp"
 #include "actors/system/system_json.hpp"
 #include "actors/system/system_request.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "protocol/compress/content.hpp"
 
 namespace troupe {
@@ -82,10 +79,6 @@ struct system_parts {
   /// The resolver of operator mode; nullptr without one.
   std::shared_ptr<claims_requests> claims;
 };
-
-/// Something that takes its time; done on a thread of the service's.
-using system_job_ptr = std::shared_ptr<const std::function<void()>>;
-using system_worker_handle = caf::typed_actor<caf::reacts_to<system_job_ptr>>;
 
 class system_service final : public session_events,
                              public turn_hook,
@@ -167,14 +160,12 @@ private:
   void on_new_server();
   void on_tick(nanos now);
   void on_statsz(nanos now);
-  bool do_elsewhere(std::function<void()> job);
-  bool add_worker();
-  void wake_worker(size_t index);
+  /// Runs the job in the lane. A refusal or an exception is answered on `reply`, if there is one.
+  void do_elsewhere(std::function<void()> job, const std::string& reply = {});
   static void tick_fired(void* self, nanos now);
   static void statsz_fired(void* self, nanos now);
 
   // On the service's threads.
-  void work_off(size_t index);
   void serve(work& w);
   void serve_page(const work& w);
   void serve_profile(const work& w);
@@ -207,14 +198,6 @@ private:
   std::shared_ptr<resolver_sync> resolver_;  // with a resolver of type full or cache
   bool serves_lookups_ = false;
 
-  std::mutex jobs_mutex_;  // of what follows
-  std::deque<std::function<void()>> jobs_;
-  std::vector<system_worker_handle> workers_;  // made when they are needed
-  std::vector<size_t> idle_workers_;
-  size_t running_ = 0;
-  std::condition_variable none_runs_;
-  bool closed_ = false;
-
   mutable std::mutex mutex_;  // of what follows
   nuid event_ids_;
   std::unordered_map<std::string, nanos> told_;  // account -> when its connections were last told
@@ -224,8 +207,7 @@ private:
   nanos statsz_every_;
   nanos last_statsz_;
   std::vector<std::function<void()>> after_publish_;
+  work_lane lane_{"system"};  // last: its jobs use the rest
 };
 
 } // namespace troupe
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::system_job_ptr)

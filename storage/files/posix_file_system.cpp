@@ -22,6 +22,7 @@
 #include "protocol/system_error.hpp"
 #include "storage/files/direct_tail.hpp"
 #include "storage/files/sync_meter.hpp"
+#include "storage/files/thread_progress.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -51,6 +52,7 @@ auto uninterrupted(F&& call) {
   auto done = call();
   while (done == -1 && errno == EINTR)
     done = call();
+  note_progress();
   return done;
 }
 

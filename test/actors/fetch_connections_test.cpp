@@ -3,6 +3,7 @@
 #include <chrono>
 #include <thread>
 
+#include "actors/reactor/reactor.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
@@ -32,6 +33,7 @@ TEST_CASE("kept connections: two stay for the next requests, none for longer tha
   brief.keep(new_connection());
   while (curl_multi one = brief.take()) {
     brief.keep(std::move(one));
+    timed_task::start_due(steady_now());
     std::this_thread::yield();
   }
 }

@@ -10,7 +10,6 @@
 #include <thread>
 
 #include "actors/fetch/http_fetch.hpp"
-#include "actors/fetch/wait_pool.hpp"
 
 #include "test/catch.hpp"
 
@@ -60,27 +59,6 @@ TEST_CASE("fetch: logs show no password", "[fetch]") {
   for (auto text : {"", "http://a:80/x", "http://a/u:p@x", "http://[::1]/a@b", "nonsense"}) CHECK(redacted_url(text) == text);
   for (auto text : {"ftp://u:secret@a", "http://u:secret/@a", "http://u:secret#@a"})
     CHECK(parse_http_url(text).error().context.find("secret") == std::string::npos);
-}
-
-TEST_CASE("wait pool: who waits holds up nobody, what waits is bounded, stop ends it", "[fetch]") {
-  std::mutex m;
-  m.lock();
-  std::atomic<int> begun{0}, done{0};
-  wait_pool pool(2, 3);
-  for (int i = 0; i < 2; ++i)
-    CHECK(pool.run([&] {
-      ++begun;
-      std::lock_guard lock(m);
-      ++done;
-    }));
-  while (begun < 2) std::this_thread::yield();
-  for (int i = 0; i < 3; ++i) CHECK(pool.run([&] { ++done; }));
-  CHECK_FALSE(pool.run([&] { ++done; }));
-  m.unlock();
-  while (done < 5) std::this_thread::yield();
-  pool.stop();
-  CHECK_FALSE(pool.run([] {}));
-  CHECK(done == 5);
 }
 
 TEST_CASE("fetch: what fails says which request and why", "[fetch]") {

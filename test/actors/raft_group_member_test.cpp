@@ -75,12 +75,12 @@ public:
     setup.first_members.voters = {node_id{1}, node_id{2}, node_id{3}};
     setup.is_sound = is_sound;
     setup.preferred_leader = node_id{1};
-    const auto courier = [this](std::function<void()> call) {
+    const auto send = [this, &node](log_result what) {
       const std::lock_guard lock{mutex_};
-      calls_.push_back(std::move(call));
+      results_.emplace_back(&node, std::move(what));
     };
     node.member = std::make_unique<group_member>(
-        std::move(setup), member_calls{[&node] { node.is_woken = true; }, courier});
+        std::move(setup), member_calls{[&node] { node.is_woken = true; }, send});
     node.applied = node.member->checkpoint_state();
   }
 
@@ -91,10 +91,10 @@ public:
     while (!is_reached() && std::chrono::steady_clock::now() < end) {
       reactors_.turn(0);
       std::unique_lock lock{mutex_};
-      const auto calls = std::exchange(calls_, {});
+      auto results = std::exchange(results_, {});
       lock.unlock();
-      for (const auto& call : calls)
-        call();
+      for (auto& [node, what] : results)
+        if (node->member) node->member->take(what);
       for (bench_node& node : nodes)
         turn(node);
       std::this_thread::yield();
@@ -121,7 +121,7 @@ private:
   storage::test::temporary_directory folder_;
   storage::posix_file_system files_;
   std::mutex mutex_;
-  std::vector<std::function<void()>> calls_;
+  std::vector<std::pair<bench_node*, log_result>> results_;
 
 public:
   std::array<bench_node, 3> nodes;

@@ -294,7 +294,9 @@ public:
     out.reason = "because";
     return out;
   }
-  void run(std::function<void()> step) override { std::thread(step).join(); }
+  void run(std::function<void()> step, std::function<void(const error&)>) override {
+    std::thread(step).join();
+  }
   std::optional<observe::ocsp_cache_snapshot> cache_counts() override { return std::nullopt; }
   bool good = true, throws = false;
 };
@@ -312,7 +314,7 @@ std::string judged(const tls_context_ptr& tls, const config::cert_pair& own, pee
     if (auto step = server->take_step()) {
       CHECK_FALSE(server->take_peer_verdict());
       CHECK((step.waits_for != nullptr) == (i > 0));  // its first message is worked on like any other's
-      if (step.waits_for) step.waits_for->run(step.run);
+      if (step.waits_for) step.waits_for->run(step.run, {});
       else step.run();
     }
   }

@@ -75,52 +75,34 @@ void spend_budget(hub_fixture& f, const std::string& name, const std::function<v
   CHECK(f.told.empty());
 }
 
-/// Ends the thread's actor: the worker contains what derives from std::exception.
-struct fatal {};
+/// Does not derive from std::exception.
+struct odd_failure {};
 
 } // namespace
 
-TEST_CASE("hub: a login worker that ends is made anew within its budget", "[session][supervision]") {
+TEST_CASE("hub: logins and handshakes that throw spare the hub and its other clients",
+          "[session][supervision]") {
   hub_fixture f;
   auto client = f.connect();
-  std::atomic<int> checked = 0;
-  const auto check = [&](std::function<auth_decision()> work) {
+  std::atomic<int> thrown = 0;
+  auth_decision deferred;
+  deferred.work = [&thrown]() -> auth_decision {
+    ++thrown;
+    throw odd_failure();
+  };
+  for (int round = 1; round <= 20; ++round) {
     f.on(0, [&] {
-      auth_decision deferred;
-      deferred.work = std::move(work);
       f.direct->check_elsewhere(deferred, {});
+      f.direct->step_elsewhere({deferred.work, nullptr}, {});
     });
-  };
-  spend_budget(
-    f, "login worker",
-    [&] {
-      const int before = checked;
-      check([&checked] {
-        ++checked;
-        return auth_decision();
-      });
-      REQUIRE(f.turn_until([&] { return checked == before + 1; }));
-    },
-    [&] { check([]() -> auth_decision { throw fatal(); }); });
-  CHECK(client->ended());
-}
-
-TEST_CASE("hub: a handshake worker that ends is made anew within its budget", "[session][supervision]") {
-  hub_fixture f;
-  auto client = f.connect();
-  std::atomic<int> steps = 0;
-  const auto step = [&](std::function<void()> what) {
-    f.on(0, [&] { f.direct->step_elsewhere({std::move(what), nullptr}, {}); });
-  };
-  spend_budget(
-    f, "handshake worker",
-    [&] {
-      const int before = steps;
-      step([&steps] { ++steps; });
-      REQUIRE(f.turn_until([&] { return steps == before + 1; }));
-    },
-    [&] { step([] { throw fatal(); }); });
-  CHECK(client->ended());
+    REQUIRE(f.turn_until([&] { return thrown == 2 * round; }));
+  }
+  for (const char* name : {"login worker", "handshake worker"}) {
+    CHECK(helper(f.describe(), name)->state == "running");
+    CHECK(helper(f.describe(), name)->restarts == 0);
+  }
+  CHECK_FALSE(f.hub_ended);
+  CHECK_FALSE(client->ended());
 }
 
 TEST_CASE("hub: a client for auth callout that ends is made anew within its budget",

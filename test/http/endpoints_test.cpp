@@ -261,7 +261,9 @@ TEST_CASE("router: unknown paths are 404 as Go answers them", "[http]") {
 TEST_CASE("router: only pages that ask other servers leave the monitor's thread", "[http]") {
   fake_source source;
   pages from(source, fixed_now);
-  router routes(from, "", [](const std::function<void()>&) { return false; });
+  work_lane refusing("pages");
+  refusing.stop();
+  router routes(from, "", &refusing);
   const auto is_deferred = [&](const char* target) { return bool(routes.handle(target).later); };
   for (const char* target : {"/backlogz", "/leaderz?stream=S", "/statusz?peers=1"})
     CHECK(is_deferred(target));

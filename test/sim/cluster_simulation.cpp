@@ -49,6 +49,9 @@ void cluster_simulation::trace(std::string_view who, std::string_view text) cons
 void cluster_simulation::log(config::log_level level, std::string_view text) {
   if (running == nullptr || running->is_dead) return;
   trace(host_of_node(running->host.node), text);
+  // A lane contains the exceptions of its jobs, which include violated invariants.
+  if (text.find(" has thrown: ") != text.npos && text.find(": injected") == text.npos)
+    fail(std::string(text));
   if (on_log) on_log(running->host.node, level, text);
 }
 

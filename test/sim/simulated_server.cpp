@@ -31,9 +31,8 @@ public:
   simulated_workers(cluster_simulation& world, simulated_server& server)
       : world_(world), server_(server) {}
 
-  bool run(work, std::function<void()> job) override {
-    server_.process.after(world_.up_to(3ms), std::move(job));
-    return true;
+  void run(work, lane_job job) override {
+    server_.process.after(world_.up_to(3ms), std::move(job.work));
   }
   result<links::open_socket> connect(const std::string& address, nanos) override {
     return world_.dial(server_, address);

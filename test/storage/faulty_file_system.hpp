@@ -11,6 +11,7 @@
 #include <memory>
 #include <random>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,6 +26,7 @@ public:
 
   // What goes wrong.
   uint64_t stop_after = ~uint64_t{0};
+  uint64_t throw_at = ~uint64_t{0};        // this one call throws
   uint64_t space = ~uint64_t{0};           // bytes of all files together
   uint64_t fail_sync_after = ~uint64_t{0}; // syncs from this call on fail with EIO
   /// The first sync of a file from this call on finds no space. As on Linux, its bytes stay
@@ -248,7 +250,13 @@ private:
     return {errc::not_found, path + ": no such file"};
   }
   static error stopped() { return {errc::io_failed, "stopped"}; }
-  bool works() { return ++calls_ <= stop_after; }
+  bool works() {
+    if (calls_ == throw_at) {
+      throw_at = ~uint64_t{0};
+      throw std::runtime_error("thrown by the disk");
+    }
+    return ++calls_ <= stop_after;
+  }
 
   static void put(std::string& to, const write& w) {
     if (w.truncates) {

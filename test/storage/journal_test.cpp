@@ -45,6 +45,8 @@ struct shared_disk {
       group.push_back({&lanes[i], jobs[i].get()});
     group.push_back({&lanes.back(), nullptr, changes.get()});
     commit_group(group, &shared);
+    for (const commit_lane& one : lanes)
+      failed_lanes += one.failure ? 1U : 0U;
     for (size_t i = 0; i < jobs.size(); ++i) {
       if (!group[i].how) continue;
       if (jobs[i]) streams[i].store->committed(*jobs[i]);
@@ -106,6 +108,7 @@ struct shared_disk {
   std::vector<stream_model> confirmed;
   consumer_driver consumers;
   std::vector<stored_consumer> confirmed_consumers;
+  size_t failed_lanes = 0;
 };
 
 } // namespace
@@ -123,6 +126,22 @@ TEST_CASE("journal: what was confirmed is there after a power cut at any call") 
     }
   }
   CHECK(restored > 0);
+}
+
+TEST_CASE("journal: an exception at any call fails one stream at most, and loses nothing") {
+  size_t failures = 0;
+  for (uint64_t call = 0;; ++call) {
+    CAPTURE(call);
+    shared_disk disk{1, call, 3, 300};
+    disk.files.throw_at = disk.files.calls() + call;
+    for (int i = 0; i < 8 && disk.append_to_all(std::string(900, 'x')); ++i) {
+    }
+    if (disk.files.throw_at != ~uint64_t{0}) break;
+    CHECK(disk.failed_lanes <= 1);
+    failures += disk.failed_lanes;
+    disk.cut_power();
+  }
+  CHECK(failures > 0);
 }
 
 TEST_CASE("journal: many streams share one sync and keep few files open") {

@@ -29,9 +29,10 @@ ALLOWED = {
     "actors": ["ALL_OF protocol", "ALL_OF storage", "ALL_OF config"],
     "actors/observe": ["actors"],
     "actors/reactor": ["actors/observe"],
+    "actors/workers": ["actors/reactor"],
     "actors/routing": ["actors/reactor"],
     "actors/auth": ["actors/reactor", "actors/fetch"],
-    "actors/fetch": ["actors/reactor"],
+    "actors/fetch": ["actors/workers"],
     "actors/ocsp": ["actors/fetch"],
     "actors/session": ["actors/routing", "actors/auth", "actors/ocsp"],
     "actors/raft": ["actors/routing", "actors/auth"],
@@ -49,7 +50,7 @@ ALLOWED = {
                     "actors/system"],
     "actors/main": ["actors/node", "http"],
     # The window.
-    "http": ["actors/observe", "actors/reactor"],
+    "http": ["actors/workers"],
 }
 
 # The folders of actors/jetstream. Those of one floor are one part.

@@ -6,6 +6,7 @@
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "actors/reactor/reactor.hpp"
+#include "storage/files/thread_progress.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -60,6 +61,7 @@ void bus_inbox::wait(nanos until) const {
 result<bus_message> blocking_bus::receive(bus_inbox& from, nanos timeout) {
   const nanos until = steady_now() + timeout;
   for (bool is_late = false;; is_late = steady_now() >= until) {
+    storage::note_progress(); // this wait has a timeout
     if (tick_) tick_();
     if (auto next = from.take()) return std::move(*next);
     if (is_late) return silence_of(timeout);

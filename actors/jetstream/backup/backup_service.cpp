@@ -61,7 +61,7 @@ backup_service::backup_service(const manager_parts& parts, stream_supervisor& su
 
 transfer backup_service::make_transfer(const api_request_ptr& request,
                                        std::string_view stream) const {
-  return {parts_.front, request, std::string(stream), cluster_time(), &threads_.stopping()};
+  return {parts_.front, request, std::string(stream), cluster_time(), &lane_.stopping()};
 }
 
 std::shared_ptr<void> backup_service::admit(const account_entry& of) {
@@ -74,19 +74,14 @@ std::shared_ptr<void> backup_service::admit(const account_entry& of) {
   return admission;
 }
 
-bool backup_service::run(std::shared_ptr<void> admission, std::function<void()> work) {
+bool backup_service::run(std::shared_ptr<void> admission, lane_job job) {
   if (!admission) return false;
-  auto job = [admission = std::move(admission), work = std::move(work)] {
-    try {
-      work();
-    } catch (const std::exception& e) {
-      log::error("A snapshot or restore failed: {}", e.what());
-    }
-  };
-  if (machine_port::current == nullptr || is_stopped_) return threads_.run(std::move(job));
+  job.work = [admission = std::move(admission), work = std::move(job.work)] { work(); };
+  if (machine_port::current == nullptr || is_stopped_)
+    return static_cast<bool>(lane_.try_run(std::move(job)));
   ++fibers_;
   machine_port::current->run_on_thread([this, job = std::move(job)] {
-    job();
+    run_job("transfer", job);
     --fibers_;
   });
   return true;
@@ -104,11 +99,15 @@ std::optional<api_error> backup_service::snapshot(const api_request_ptr& request
   asked.chunk_size = std::min(asked.chunk_size, std::max<std::int64_t>(catalog_.max_payload, 1));
   if (request->route.sender == request_sender::detoured_command)
     asked.window_size = std::min(asked.window_size, detoured_window_bytes);
-  const bool begun = run(admit(of), [system = parts_.system, actor = stream->actor, asked,
-                                     what = make_transfer(request, name)] {
+  const transfer what = make_transfer(request, name);
+  const auto work = [system = parts_.system, actor = stream->actor, asked, what] {
     send_snapshot(*system, actor, asked, what);
-  });
-  if (begun) return std::nullopt;
+  };
+  const auto refuse = [what](const error& thrown) {
+    const api_error failure = make_api_error(api_errc::stream_snapshot, thrown.context);
+    what.front->respond(what.request, error_response(api_call::stream_snapshot, failure));
+  };
+  if (run(admit(of), {{of.it->name(), std::string(name)}, work, refuse})) return std::nullopt;
   return make_api_error(api_errc::stream_snapshot, too_many_transfers);
 }
 
@@ -159,17 +158,19 @@ void backup_service::receive(const restore_job_ptr& job, const std::shared_ptr<v
                                               job->config.storage);
   const bool migrates = job->of.request->route.purpose == request_purpose::migration;
   const auto work = [job, done = on_received_, migration = migrates ? parts_.migration : nullptr] {
-    try {
-      if (migration) migration->copy(*job);
-      else receive_restore(*job);
-    } catch (const std::exception& e) {
-      job->failure = make_api_error(api_errc::stream_restore, e.what());
-    }
+    if (migration) migration->copy(*job);
+    else receive_restore(*job);
+    done(job);
+  };
+  const auto fail = [job, done = on_received_](const error& why) {
+    job->failure = make_api_error(api_errc::stream_restore, why.context);
+    if (job->reply.empty()) refuse_restore(*job);
     done(job);
   };
   const auto place = place_of(*parts_.storage, job->meta, job->config);
   if (place) job->place = *place;
-  if (place && of.is_open && run(admission, work)) return receiving_.push_back(job);
+  if (place && of.is_open && run(admission, {{of.it->name(), job->config.name}, work, fail}))
+    return receiving_.push_back(job);
   const std::string_view why = of.is_open ? too_many_transfers : jetstream_stops;
   job->failure = make_api_error(api_errc::stream_restore,
                                 place ? why : std::string_view(place.error().context));
@@ -279,7 +280,7 @@ void backup_service::answer_once(const restored_ptr& restored, std::optional<api
 
 void backup_service::stop() {
   is_stopped_ = true;
-  threads_.stop();
+  lane_.stop();
   yield_until([this] { return fibers_ == 0; });
   for (const restore_job_ptr& job : std::vector(receiving_)) {
     const bool has_run = job->failure || !job->reply.empty();

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/backup/restore_receiver.hpp"
 #include "actors/jetstream/manager/stream_supervisor.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe::jetstream {
 
@@ -56,7 +56,7 @@ private:
   transfer make_transfer(const api_request_ptr& request, std::string_view stream) const;
   /// A transfer counts while the result lives. nullptr: too many are under way.
   std::shared_ptr<void> admit(const account_entry& of);
-  bool run(std::shared_ptr<void> admission, std::function<void()> work);
+  bool run(std::shared_ptr<void> admission, lane_job job);
   bool is_in_domain() const;
   void receive(const restore_job_ptr& job, const std::shared_ptr<void>& admission);
   /// Starts the stream, or removes its files if the job has a failure. `info` is nullptr then.
@@ -74,8 +74,8 @@ private:
   std::vector<restore_job_ptr> receiving_;
   std::vector<restored_ptr> unlisted_;
   bool is_departing_ = false, is_stopped_ = false;
-  std::size_t fibers_ = 0; // transfers on a `machine_port`, where no job of a pool may wait
-  wait_pool threads_{most_transfers, most_transfers};
+  std::size_t fibers_ = 0; // transfers on a `machine_port`, where no job of a lane may wait
+  work_lane lane_{"transfer"};
 };
 
 } // namespace troupe::jetstream

@@ -2,105 +2,99 @@
 
 #include <utility>
 
-#include "actors/observe/thread_name.hpp"
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe::jetstream {
 
+/// Shows on the board for which stream a group commit works.
+class commit_thread::group_job final : public storage::commit_observer {
+public:
+  group_job(std::span<entry> jobs, const std::atomic<bool>& stopping)
+      : running("commit", &jobs.front().lane->owner), jobs_(jobs), stopping_(stopping) {}
+
+  void before_step(std::size_t index) override {
+    running.switch_to(&jobs_[index].lane->owner);
+    running.obey_fault(stopping_);
+  }
+  void on_exception() override { running.note_exception(); }
+
+  running_job running;
+
+private:
+  std::span<entry> jobs_;
+  const std::atomic<bool>& stopping_;
+};
+
 commit_thread::commit_thread(storage::journal& journal, storage::disk_reserve& reserve,
                              const space_meter& space, std::size_t most_lanes)
     : journal_(journal), reserve_(reserve), space_(space), chores_(journal, reserve, space),
-      most_lanes_(most_lanes) {
-  if (machine_port::current == nullptr) thread_ = std::thread([this] { work(); });
-  else on_machine_ = machine_port::current->make_thread([this] { return step(); });
-}
-
-void commit_thread::wake(std::unique_lock<std::mutex> lock) {
-  const bool is_asleep = std::exchange(is_asleep_, false);
-  lock.unlock(); // or the thread wakes only to wait for it
-  if (on_machine_) [[unlikely]]
-    on_machine_->wake();
-  else if (is_asleep) there_is_work_.ring();
-}
+      most_lanes_(most_lanes),
+      loop_(
+          "commit", [this] { return step(); }, chores_.next_due().time_since_epoch()) {}
 
 void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   std::unique_lock lock(mutex_);
-  ++submitted_;
   waiting_.push_back({std::move(lane), std::move(unit)});
-  if (waiting_.size() == 1) wake(std::move(lock));
+  ++submitted_;
+  lane_board::add_waiting("commit", 1);
+  if (waiting_.size() > 1) return;
+  lock.unlock(); // or the thread wakes only to wait for it
+  loop_.wake();
 }
 
 void commit_thread::drain() {
-  if (on_machine_) return yield_until([this, wanted = submitted_] { return done_ >= wanted; });
   std::unique_lock lock(mutex_);
-  work_is_done_.wait(lock, [this, wanted = submitted_] { return done_ >= wanted; });
+  const auto is_done = [this, wanted = submitted_] { return done_ >= wanted; };
+  lock.unlock();
+  yield_until(is_done);
+  lock.lock();
+  work_is_done_.wait(lock, is_done);
 }
 
 void commit_thread::stop() {
-  std::unique_lock lock(mutex_);
-  stopping_ = true;
-  wake(std::move(lock));
-  if (thread_.joinable()) thread_.join();
-  if (!std::exchange(on_machine_, nullptr)) return;
+  if (loop_.stopping()) return;
+  loop_.stop();
   step();
   chores_.finish();
+  const std::lock_guard lock(mutex_);
   done_ = UINT64_MAX;
+  work_is_done_.notify_all();
 }
 
 void commit_thread::on_no_space() {
   reserve_.on_no_space();
-  wake(std::unique_lock(mutex_));
+  loop_.wake();
 }
 
 void commit_thread::on_streams_opened() {
   if (space_.taken_bytes() == 0) return;
   reserve_.grow(space_.taken_bytes());
-  wake(std::unique_lock(mutex_));
-}
-
-bool commit_thread::await(std::vector<entry>& jobs) {
-  std::unique_lock lock(mutex_);
-  done_ = submitted_ - waiting_.size();
-  work_is_done_.notify_all();
-  if (waiting_.empty() && !stopping_) {
-    const disk_chores::time_point due = chores_.next_due();
-    is_asleep_ = true;
-    lock.unlock();
-    there_is_work_.wait_until(due.time_since_epoch());
-    lock.lock();
-    is_asleep_ = false;
-  }
-  if (waiting_.empty() && stopping_) {
-    done_ = UINT64_MAX;
-    return false;
-  }
-  jobs.swap(waiting_);
-  return true;
-}
-
-void commit_thread::work() {
-  observe::name_this_thread("commit");
-  for (std::vector<entry> jobs; await(jobs); jobs.clear())
-    commit_all(jobs);
-  chores_.finish();
+  loop_.wake();
 }
 
 std::chrono::nanoseconds commit_thread::step() {
-  std::vector<entry> jobs = std::exchange(waiting_, {});
-  commit_all(jobs);
-  done_ += jobs.size();
-  return chores_.next_due().time_since_epoch();
-}
-
-void commit_thread::commit_all(std::span<entry> jobs) {
-  for (std::span<entry> rest = jobs; !rest.empty();) {
+  std::unique_lock lock(mutex_);
+  taken_.swap(waiting_);
+  const std::uint64_t last = submitted_;
+  lock.unlock();
+  for (std::span<entry> rest = taken_; !rest.empty();) {
     const std::size_t size = group_size(rest);
     commit(rest.first(size));
     rest = rest.subspan(size);
   }
-  const disk_chores::time_point now{steady_now()};
-  if (!jobs.empty()) chores_.after_commit(now);
-  chores_.advance(now);
+  const running_job running("commit");
+  try {
+    const disk_chores::time_point now{steady_now()};
+    if (!taken_.empty()) chores_.after_commit(now);
+    chores_.advance(now);
+  } catch (...) {
+    journal_.give_up(running.note_exception().context);
+  }
+  taken_.clear();
+  lock.lock();
+  done_ = last;
+  work_is_done_.notify_all();
+  return chores_.next_due().time_since_epoch();
 }
 
 std::size_t commit_thread::group_size(std::span<entry> jobs) const {
@@ -113,11 +107,21 @@ std::size_t commit_thread::group_size(std::span<entry> jobs) const {
 }
 
 void commit_thread::commit(std::span<entry> jobs) {
+  lane_board::add_waiting("commit", -std::ssize(jobs));
+  group_job job(jobs, loop_.stopping());
   group_.clear();
   for (const entry& one : jobs)
     group_.push_back({&one.lane->jobs, one.unit.messages.get(), one.unit.consumers.get()});
-  storage::commit_group(group_, &journal_, &reserve_);
-  if (space_.volume) space_.volume->after_write();
+  try {
+    storage::commit_group(group_, &journal_, &reserve_, &job);
+    if (space_.volume) space_.volume->after_write();
+  } catch (...) {
+    // A step for the whole group has thrown, so none of its streams knows what is durable.
+    const error why{errc::io_failed, job.running.note_exception().context};
+    journal_.give_up(why.context);
+    for (storage::commit_entry& one : group_)
+      one.how = one.lane->failure.emplace(why);
+  }
   for (std::size_t i = 0; i < jobs.size(); ++i)
     jobs[i].lane->on_unit_done(std::move(jobs[i].unit), group_[i].how);
 }

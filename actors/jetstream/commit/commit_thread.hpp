@@ -14,13 +14,12 @@
 #include <memory>
 #include <mutex>
 #include <span>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "actors/jetstream/commit/disk_chores.hpp"
-#include "actors/reactor/machine_port.hpp"
-#include "actors/reactor/thread_bell.hpp"
+#include "actors/workers/lane_board.hpp"
+#include "actors/workers/lane_loop.hpp"
 #include "protocol/result.hpp"
 #include "storage/group_commit.hpp"
 
@@ -35,6 +34,7 @@ struct commit_unit {
 
 /// The units of one opened stream.
 struct write_lane {
+  job_owner owner;
   /// Called on the commit thread for each unit in turn; nothing: it is committed.
   std::function<void(commit_unit, const result<void>&)> on_unit_done;
   storage::commit_lane jobs; // only for the commit thread
@@ -67,13 +67,10 @@ private:
     commit_unit unit;
   };
 
-  void wake(std::unique_lock<std::mutex> lock);
-  void work();
-  /// One round of `work` on a machine.
+  class group_job;
+
+  /// Commits the waiting jobs and does the chores that are due. Returns when the next chore is.
   std::chrono::nanoseconds step();
-  void commit_all(std::span<entry> jobs);
-  /// Returns without jobs if a chore may be due. False: the thread ends.
-  bool await(std::vector<entry>& jobs);
   std::size_t group_size(std::span<entry> jobs) const;
   void commit(std::span<entry> jobs);
 
@@ -83,14 +80,12 @@ private:
   disk_chores chores_;
   std::size_t most_lanes_;
   std::vector<storage::commit_entry> group_;
-  thread_bell there_is_work_;
-  std::mutex mutex_; // of what follows
+  std::vector<entry> taken_; // by the current step
+  std::mutex mutex_;         // of what follows
   std::vector<entry> waiting_;
   std::condition_variable work_is_done_;
   std::uint64_t submitted_ = 0, done_ = 0;
-  bool stopping_ = false, is_asleep_ = false;
-  std::thread thread_;
-  std::unique_ptr<machine_thread> on_machine_; // in place of thread_
+  lane_loop loop_; // last: its steps use the rest
 };
 
 } // namespace troupe::jetstream

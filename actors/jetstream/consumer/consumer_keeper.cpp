@@ -47,7 +47,7 @@ void consumer_keeper::start() {
 
 void consumer_keeper::begin_turn() {
   if (!has_started_) start();
-  if (const auto reply = std::exchange(*reply_, std::nullopt)) on_reply(*reply);
+  if (!reply_->empty()) reply_->drain([this](const std::string& failure) { on_reply(failure); });
 }
 
 void consumer_keeper::end_turn() {
@@ -70,8 +70,9 @@ void consumer_keeper::end_turn() {
 
 void consumer_keeper::on_committed() {
   board().send(std::exchange(staged_, {}),
-               [post = p_.turns.courier(), reply = reply_](const std::string& failure) {
-                 post([reply, failure] { *reply = failure; });
+               [send = p_.turns.to_stream(), reply = reply_](const std::string& failure) {
+                 reply->push(failure);
+                 send(take_turn{});
                });
 }
 

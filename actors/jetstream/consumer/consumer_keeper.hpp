@@ -18,6 +18,7 @@
 #include "actors/jetstream/consumer/durables_core.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/jetstream/stream/stream_turns.hpp"
+#include "actors/reactor/inbox.hpp"
 
 namespace troupe::jetstream {
 
@@ -71,9 +72,8 @@ private:
   storage::stored_consumer marker_; // as staged
   durables_core core_;
   consumer_edit staged_;
-  /// Set by the reply to the edit under way, which may outlive this object.
-  std::shared_ptr<std::optional<std::string>> reply_ =
-      std::make_shared<std::optional<std::string>>();
+  /// Takes the reply to the edit under way, which may outlive this object.
+  std::shared_ptr<mpsc_inbox<std::string>> reply_ = std::make_shared<mpsc_inbox<std::string>>();
   nanos retry_at_{};
   unsigned failures_ = 0; // in a row
   bool has_started_ = false;

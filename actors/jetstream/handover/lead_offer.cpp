@@ -17,14 +17,15 @@ void lead_offer::advance(bool is_serving) {
   if (!is_serving || handover_.successor() || !origin_.is_movable(member_.term()))
     return withdraw();
   if (wanted_) {
-    if (*wanted_ != raft::node_id{}) hand_over(std::exchange(*wanted_, {}));
+    if (*wanted_ != raft::node_id{}) hand_over(wanted_->exchange({}));
     return;
   }
-  wanted_ = std::make_shared<raft::node_id>();
+  wanted_ = std::make_shared<std::atomic<raft::node_id>>();
   listed_as_ = s_.setup.place.id;
   s_.setup.tools->cluster->board->leads.add(
-      listed_as_, [wanted = wanted_, courier = s_.turns.courier()](raft::node_id to) {
-        courier([wanted, to] { *wanted = to; });
+      listed_as_, [wanted = wanted_, send = s_.turns.to_stream()](raft::node_id to) {
+        *wanted = to;
+        send(take_turn{});
       });
 }
 

@@ -4,6 +4,7 @@
 // Part of the stream's actor.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 
@@ -37,7 +38,7 @@ private:
   handover_core& handover_;
   lead_origin origin_{s_.setup.group->is_sound};
   std::uint64_t listed_as_ = 0;
-  std::shared_ptr<raft::node_id> wanted_; // while it is listed
+  std::shared_ptr<std::atomic<raft::node_id>> wanted_; // while it is listed
   bool owes_note_ = false;
 };
 

@@ -10,7 +10,7 @@
 
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
-#include "actors/reactor/own_thread.hpp"
+#include "actors/workers/own_thread.hpp"
 
 namespace troupe::jetstream {
 

@@ -94,11 +94,13 @@ void assigned_streams::write_files(const numbered_order_ptr& order) {
   if (const auto* save = std::get_if<save_catalog>(&order->what);
       save != nullptr && save->level > parts_.tools->cluster->level.get())
     raising_ = order->number;
-  const auto job = [this, order] {
-    listener_.on_written(
-        std::make_shared<order_result>(order_result{order->number, files_.carry_out(order->what)}));
+  const auto tell = [this, number = order->number](order_outcome outcome) {
+    listener_.on_written(std::make_shared<order_result>(order_result{number, std::move(outcome)}));
   };
-  if (!thread_.run(job)) job();
+  lane_.run(
+      {{},
+       [this, order, tell] { tell(files_.carry_out(order->what)); },
+       [order, tell](const error& why) { tell(domain_files::failure_of(order->what, why)); }});
   ++writing_;
 }
 

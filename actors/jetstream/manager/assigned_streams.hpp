@@ -36,7 +36,7 @@ public:
   void on_files_done(const order_result_ptr& done);
   bool is_idle() const { return writing_ == 0; }
   /// Ends its thread, once it is idle.
-  void stop() { thread_.stop(); }
+  void stop() { lane_.stop(); }
 
 private:
   void write_files(const numbered_order_ptr& order);
@@ -66,7 +66,7 @@ private:
   std::uint64_t raising_ = 0;           // the order that stores a new level, or 0
   std::deque<numbered_order_ptr> held_; // until then: a stream may need that level
   domain_files files_{parts_};
-  wait_pool thread_{1, 4096, "catalog"}; // last: its jobs use the rest
+  work_lane lane_{"catalog"}; // last: its jobs use the rest
 };
 
 } // namespace troupe::jetstream

@@ -173,14 +173,10 @@ result<void> run_step(const manager_parts& parts, disk_job& job) {
 } // namespace
 
 void carry_out(const manager_parts& parts, disk_job& job) {
-  try {
-    if (job.follows_failure) parts.storage->commits->drain();
-    job.done.how = run_step(parts, job);
-    if (job.done.how) settle_removed_group(*parts.storage, job);
-    job.done.has_more_consumers = job.consumers.has_more;
-  } catch (const std::exception& e) {
-    job.done.how = error{errc::unavailable, e.what()};
-  }
+  if (std::exchange(job.follows_failure, false)) parts.storage->commits->drain();
+  job.done.how = run_step(parts, job);
+  if (job.done.how) settle_removed_group(*parts.storage, job);
+  job.done.has_more_consumers = job.consumers.has_more;
 }
 
 result<stream_place> place_of(const node_storage& node, const storage::stream_meta& meta,

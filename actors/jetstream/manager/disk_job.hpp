@@ -27,7 +27,6 @@ struct disk_job {
 };
 using disk_job_ptr = std::shared_ptr<disk_job>;
 
-/// An exception becomes the job's result.
 void carry_out(const manager_parts& parts, disk_job& job);
 
 /// A memory stream gets new, empty files unless `memory` has some. Does not wait.

@@ -8,11 +8,13 @@
 namespace troupe::jetstream {
 
 disk_pool::disk_pool(const manager_parts& parts)
-    : parts_(parts), most_threads_(std::clamp<std::size_t>(
-                         3 * static_cast<std::size_t>(usable_processors()), 24, 48)) {}
+    : parts_(parts),
+      most_threads_(std::clamp<std::size_t>(3 * static_cast<std::size_t>(usable_processors()), 24,
+                                            files_lane.spec().threads)) {}
 
 void disk_pool::submit(const disk_job_ptr& job) {
   turns_.push(job->account, job);
+  lane_board::add_waiting(files_lane, 1);
   start_jobs();
 }
 
@@ -25,26 +27,41 @@ void disk_pool::release(const disk_job& job) {
 void disk_pool::end_spare_threads() {
   constexpr std::size_t kept_threads = 2;
   if (running_ == 0 && (std::exchange(most_running_, 0) > kept_threads || !to_manager_))
-    threads_.reset();
+    lane_.reset();
 }
 
 void disk_pool::start_jobs() {
   while (std::optional<disk_job_ptr> job = turns_.pop()) {
     most_running_ = std::max(most_running_, ++running_);
-    auto work = [this, job = std::move(*job)]() mutable { run(std::move(job)); };
+    lane_board::add_waiting(files_lane, -1);
     if (machine_port::current == nullptr) {
-      if (!threads_) threads_.emplace(most_threads_, most_threads_, "stream-files");
-      if (!threads_->run(work)) work();
-    } else if (to_manager_) {
-      machine_port::current->run_on_thread(std::move(work));
-    } else {
-      work();
+      if (!lane_) lane_.emplace(files_lane);
+      lane_->run(lane_job_of(std::move(*job)));
+      continue;
     }
+    // It may wait for other lanes, which a step of a machine must not.
+    const auto work = [whole = lane_job_of(std::move(*job))] { run_job(files_lane, whole); };
+    if (to_manager_) machine_port::current->run_on_thread(work);
+    else work();
   }
 }
 
-void disk_pool::run(disk_job_ptr job) {
-  carry_out(parts_, *job);
+/// The manager gets the last reference, so the job's parts end on its thread.
+lane_job disk_pool::lane_job_of(disk_job_ptr job) {
+  const auto own = std::make_shared<disk_job_ptr>(std::move(job));
+  const auto work = [this, own] {
+    carry_out(parts_, **own);
+    finish(std::move(*own));
+  };
+  const auto fail = [this, own](const error& why) {
+    invariant(*own != nullptr);
+    (*own)->done.how = why;
+    finish(std::move(*own));
+  };
+  return {{(*own)->account, (*own)->name}, work, fail};
+}
+
+void disk_pool::finish(disk_job_ptr job) {
   if (to_manager_) return to_manager_(std::move(job));
   const std::lock_guard lock(mutex_);
   finished_.push_back(std::move(job));

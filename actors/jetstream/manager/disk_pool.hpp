@@ -1,5 +1,5 @@
-// The threads that carry out the manager's disk jobs. Accounts take turns at them. Where the system
-// gives no thread, a job runs on the caller's.
+// The threads that carry out the manager's disk jobs. Accounts take turns at them. A refusal or an
+// exception becomes the job's result.
 //
 // Thread: the manager's.
 #pragma once
@@ -11,9 +11,9 @@
 #include <mutex>
 #include <optional>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/manager/disk_job.hpp"
 #include "actors/jetstream/manager/shared_places.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe::jetstream {
 
@@ -35,8 +35,11 @@ public:
   void end_spare_threads();
 
 private:
+  static constexpr lane_id files_lane{"stream-files"};
+
   void start_jobs();
-  void run(disk_job_ptr job);
+  lane_job lane_job_of(disk_job_ptr job);
+  void finish(disk_job_ptr job);
 
   const manager_parts& parts_;
   const std::size_t most_threads_;
@@ -46,7 +49,7 @@ private:
   std::mutex mutex_; // of the next two
   std::condition_variable has_finished_;
   std::deque<disk_job_ptr> finished_;
-  std::optional<wait_pool> threads_; // last: its jobs use the rest
+  std::optional<work_lane> lane_; // last: its jobs use the rest
 };
 
 } // namespace troupe::jetstream

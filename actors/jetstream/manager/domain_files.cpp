@@ -56,22 +56,20 @@ result<void> check_store_owner(node_storage& store, const std::string& server_na
 }
 
 order_outcome domain_files::carry_out(const local_order& order) {
-  const auto* domain = std::get_if<open_domain>(&order);
-  const auto* sent = std::get_if<encode_catalog>(&order);
-  const auto* received = std::get_if<parse_catalog>(&order);
-  try {
-    if (sent != nullptr) return result<std::string>(encode_snapshot(sent->snapshot, sent->level));
-    if (received != nullptr) return parse_snapshot(received->bytes, received->domain);
-    if (domain != nullptr) return open(*domain);
-    if (std::holds_alternative<save_dismissal>(order)) return parts_.storage->mark_removed();
-    return save(std::get<save_catalog>(order));
-  } catch (const std::exception& e) {
-    const error thrown{errc::unavailable, e.what()};
-    if (domain != nullptr) return result<stored_meta>(thrown);
-    if (sent != nullptr) return result<std::string>(thrown);
-    if (received != nullptr) return result<found_catalog>(thrown);
-    return result<void>(thrown);
-  }
+  if (const auto* sent = std::get_if<encode_catalog>(&order))
+    return result<std::string>(encode_snapshot(sent->snapshot, sent->level));
+  if (const auto* received = std::get_if<parse_catalog>(&order))
+    return parse_snapshot(received->bytes, received->domain);
+  if (const auto* domain = std::get_if<open_domain>(&order)) return open(*domain);
+  if (std::holds_alternative<save_dismissal>(order)) return parts_.storage->mark_removed();
+  return save(std::get<save_catalog>(order));
+}
+
+order_outcome domain_files::failure_of(const local_order& order, const error& why) {
+  if (std::holds_alternative<open_domain>(order)) return result<stored_meta>(why);
+  if (std::holds_alternative<encode_catalog>(order)) return result<std::string>(why);
+  if (std::holds_alternative<parse_catalog>(order)) return result<found_catalog>(why);
+  return result<void>(why);
 }
 
 result<stored_meta> domain_files::open(const open_domain& order) {

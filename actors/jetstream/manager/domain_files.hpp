@@ -16,9 +16,10 @@ class domain_files {
 public:
   explicit domain_files(const manager_parts& parts) : parts_(parts) {}
 
-  /// An `open_domain`, a `save_dismissal` or an order for the catalog. An exception becomes the
-  /// outcome.
+  /// An `open_domain`, a `save_dismissal` or an order for the catalog.
   order_outcome carry_out(const local_order& order);
+  /// Returns the error as the type of outcome that such an order has.
+  static order_outcome failure_of(const local_order& order, const error& why);
 
 private:
   result<stored_meta> open(const open_domain& order);

@@ -12,7 +12,7 @@
 #include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/observe/thread_name.hpp"
 #include "actors/raft/raft_network.hpp"
-#include "actors/reactor/own_thread.hpp"
+#include "actors/workers/own_thread.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -83,7 +83,9 @@ public:
 
 private:
   void work(const continuation& handler) {
-    contain_failure(handler);
+    const running_job running("manager");
+    running.contain([&] { running.obey_fault(); }); // apart: a lost message would stall its stream
+    running.contain(handler);
     if (backups_.has_unanswered() && !std::exchange(is_check_due_, true))
       self_->delayed_anon_send(caf::actor_cast<manager_handle>(self_),
                                std::chrono::milliseconds(500), check_restores{});

@@ -15,10 +15,8 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::size_t reader_threads = 2;
 /// A stream in a group commit has up to three files open; the rest is for permits.
 constexpr std::size_t descriptors_per_lane = 8;
-constexpr std::size_t most_reads_waiting = std::size_t{64} * 1024;
 constexpr const char* removed_file = "/removed";
 
 result<void> check_directories(const std::string& store_dir) {
@@ -129,9 +127,6 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   out->commits =
       std::make_unique<commit_thread>(*out->journal, *out->reserve, out->disk_space,
                                       std::max<std::size_t>(descriptors / descriptors_per_lane, 1));
-  out->readers = std::make_unique<wait_pool>(reader_threads, most_reads_waiting);
-  out->compactors = std::make_unique<wait_pool>(1, most_reads_waiting);
-  out->memory_compactors = std::make_unique<wait_pool>(1, most_reads_waiting);
   return out;
 }
 
@@ -140,9 +135,9 @@ result<void> node_storage::mark_removed() const {
 }
 
 void node_storage::close() {
-  readers->stop();
-  compactors->stop();
-  memory_compactors->stop();
+  readers.stop();
+  compactors.stop();
+  memory_compactors.stop();
   if (log) log->stop(); // a full log calls the commit thread
   commits->stop();
   if (lineage) lineage->close();

@@ -5,11 +5,11 @@
 #include <optional>
 #include <string>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/commit/commit_thread.hpp"
 #include "actors/jetstream/manager/storage_setup.hpp"
 #include "actors/jetstream/manager/store_place.hpp"
 #include "actors/reactor/descriptor_reserve.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
 #include "storage/store_directory.hpp"
@@ -46,7 +46,7 @@ struct node_storage {
   std::unique_ptr<storage::journal> journal;
   std::unique_ptr<storage::disk_reserve> reserve;
   std::unique_ptr<commit_thread> commits;
-  std::unique_ptr<wait_pool> readers, compactors, memory_compactors;
+  work_lane readers{"read"}, compactors{"compact"}, memory_compactors{"compact-memory"};
   std::shared_ptr<raft::log_writer> log; // nullptr: the node cannot join a JetStream cluster
   bool was_removed = false;              // from that cluster, before this start
   raft::membership members;              // of its meta group, at this start

@@ -112,7 +112,7 @@ std::shared_ptr<const observe::store_snapshot> store_watch::refreshed() {
 }
 
 void store_watch::close() {
-  thread_.stop();
+  lane_.stop();
   refresh();
 }
 
@@ -120,14 +120,11 @@ void store_watch::close() {
 void store_watch::schedule_refresh() {
   is_sound_ = false;
   if (scheduled_ > begun_) return;
-  const auto job = [this] {
-    try {
-      refresh();
-    } catch (const std::exception& e) {
-      log::error("JetStream: looking for lost messages failed: {}", e.what());
-    }
+  const auto on_failure = [this, number = scheduled_ + 1](const error&) {
+    const std::lock_guard lock(mutex_);
+    begun_ = done_ = number; // the next survey tries again
   };
-  if (thread_.run(job)) ++scheduled_;
+  if (lane_.try_run({{}, [this] { refresh(); }, on_failure})) ++scheduled_;
 }
 
 void store_watch::refresh() {

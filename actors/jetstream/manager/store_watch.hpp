@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/observe/store_snapshot.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "storage/sequence_range.hpp"
 #include "storage/store_directory.hpp"
 
@@ -85,7 +85,7 @@ private:
   std::uint64_t scheduled_ = 0, begun_ = 0, done_ = 0; // numbers of refreshes
   bool is_sound_ = false;                              // the last refresh left nothing to watch
 
-  wait_pool thread_{1, 1}; // last: its job uses the rest
+  work_lane lane_{"store-watch"}; // last: its job uses the rest
 };
 
 } // namespace troupe::jetstream

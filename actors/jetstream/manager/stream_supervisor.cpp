@@ -320,6 +320,7 @@ void stream_supervisor::on_job_done(disk_job& job) {
     stream->successor = std::move(job.carried);
     if (job.spawned.handle) stream->files = job.files;
   }
+  s.has_failed_actor |= job.follows_failure; // the job has not run
   s.spawned = std::move(job.spawned);
   s.gathered.consumers = std::move(job.consumers);
   s.core.on_step(job.done);

@@ -54,6 +54,7 @@ private:
   void work(const std::function<void()>& first);
   void advance();
   void wake();
+  weak_handle<meta_handle> to_self() const { return {address()}; }
   void on_failure(const std::string& reason);
   void send_order(local_order order, meta_context::on_outcome then);
   void take(order_result& done);
@@ -81,6 +82,7 @@ private:
   std::function<void(numbered_order_ptr)> to_manager_; // empty until the manager runs
   std::vector<numbered_order_ptr> orders_;
   std::map<std::uint64_t, meta_context::on_outcome> awaited_; // by the number of the order
+  std::vector<meta_context::call> deferred_;
   std::uint64_t order_numbers_ = 0;
   std::optional<founding_core> founding_;
   founding_step standing_;
@@ -114,10 +116,11 @@ meta_actor::meta_actor(caf::actor_config& cfg, meta_setup setup)
                                          setup_.tools->network->port(home().index()),
                                          std::bind_front(&meta_actor::send_order, this),
                                          [this] { wake(); },
-                                         [to = address()](meta_context::call then) {
-                                           if (const auto meta = caf::actor_cast<meta_handle>(to))
-                                             caf::anon_send(meta, work_done{std::move(then)});
+                                         [this](meta_context::call then) {
+                                           deferred_.push_back(std::move(then));
+                                           wake();
                                          },
+                                         to_self(),
                                          [this] { return setup_.configured().cluster; },
                                          std::bind_front(&meta_actor::is_beyond_leaf, this)},
       alarm_(home(), [this] { wake(); }), domain_(setup_.domain) {}
@@ -140,9 +143,8 @@ meta_actor::behavior_type meta_actor::make_behavior() {
   requests_.emplace(context_, *router_, *calls_, *setup_.local, *rescue_, *setup_.migration);
   domain_report_.emplace(setup_, context_.port);
   setup_.tools->consumers->connect(
-      [this, post = context_.courier](const consumer_edit& edit,
-                                      const consumer_board::on_reply& then) {
-        post([this, edit, then] { send_edit(edit, then); });
+      [send = to_self()](const consumer_edit& edit, const consumer_board::on_reply& then) {
+        send(propose_consumer_edit{edit, then});
       });
   warn_at_ = home().now() + warn_of_wait_after;
   return {
@@ -153,7 +155,18 @@ meta_actor::behavior_type meta_actor::make_behavior() {
       [this](const operator_order& order) { work([&] { obey(order); }); },
       [this](const api_request_ptr& request) { work([&] { take(request); }); },
       [this](const order_result_ptr& done) { work([&] { take(*done); }); },
-      [this](const work_done& what) { work(what.then); },
+      [this](const take_turn&) {
+        is_awake_ = false;
+        for (const meta_context::call& then : std::exchange(deferred_, {}))
+          work(then);
+        work([] {});
+      },
+      [this](raft::log_result& what) {
+        if (meta_) work([&] { meta_->on_log_result(what); });
+      },
+      [this](const propose_consumer_edit& what) {
+        work([&] { send_edit(what.edit, what.reply); });
+      },
       [this](const stream_unlisted&) {
         work([this] {
           if (reconciler_) reconciler_->on_unlisted();
@@ -171,6 +184,7 @@ void meta_actor::on_exit() {
   alive_.reset();
   setup_.tools->consumers->connect(nullptr);
   awaited_.clear();
+  deferred_.clear();
   alarm_.cancel();
   if (router_) router_->refuse_all();
   requests_.reset();
@@ -189,7 +203,7 @@ void meta_actor::on_exit() {
 
 void meta_actor::wake() {
   if (!alive_ || std::exchange(is_awake_, true)) return;
-  context_.courier([this] { is_awake_ = false; });
+  to_self()(take_turn{});
 }
 
 void meta_actor::work(const std::function<void()>& first) {

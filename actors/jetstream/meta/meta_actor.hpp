@@ -14,6 +14,7 @@
 #include <string>
 
 #include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/manager/stream_catalog.hpp"
 #include "actors/jetstream/members/operator_order.hpp"
 #include "actors/jetstream/meta/local_orders.hpp"
@@ -35,11 +36,18 @@ struct stream_unlisted {};
 /// The operator ends the wait for other nodes.
 struct found_domain {};
 struct finish_meta {};
+/// A stream asks for a change of its consumers in the catalog.
+struct propose_consumer_edit {
+  consumer_edit edit;
+  consumer_board::on_reply reply;
+};
 
-using meta_handle = caf::typed_actor<caf::reacts_to<start_meta>, caf::reacts_to<api_request_ptr>,
-                                     caf::reacts_to<order_result_ptr>, caf::reacts_to<work_done>,
-                                     caf::reacts_to<stream_unlisted>, caf::reacts_to<found_domain>,
-                                     caf::reacts_to<operator_order>, caf::reacts_to<finish_meta>>;
+using meta_handle =
+    caf::typed_actor<caf::reacts_to<start_meta>, caf::reacts_to<api_request_ptr>,
+                     caf::reacts_to<order_result_ptr>, caf::reacts_to<take_turn>,
+                     caf::reacts_to<raft::log_result>, caf::reacts_to<propose_consumer_edit>,
+                     caf::reacts_to<stream_unlisted>, caf::reacts_to<found_domain>,
+                     caf::reacts_to<operator_order>, caf::reacts_to<finish_meta>>;
 
 /// The actor's latest word for monitoring. Any thread.
 class meta_board {
@@ -82,3 +90,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_unlisted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::found_domain)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::operator_order)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_meta)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::propose_consumer_edit)

@@ -8,6 +8,7 @@
 
 #include "actors/jetstream/meta/local_orders.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
+#include "actors/raft/log_result.hpp"
 #include "actors/raft/raft_port.hpp"
 
 namespace troupe::jetstream {
@@ -21,9 +22,10 @@ struct meta_context {
   std::function<void(local_order, on_outcome)> send_order;
   /// Has the actor work soon.
   call wake;
-  /// Any thread: runs the function in the actor, which then works.
-  std::function<void(call)> courier;
-  std::function<std::string()> cluster; // this node's
+  /// Runs the function in the actor's next turn, from elsewhere on its reactor.
+  std::function<void(call)> defer;
+  std::function<void(raft::log_result)> send_log_result; // any thread
+  std::function<std::string()> cluster;                  // this node's
   /// Whether a leaf connection lies between this node and that one.
   std::function<bool(const raft::node_facts&)> is_beyond_leaf;
 

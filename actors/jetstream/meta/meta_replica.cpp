@@ -38,7 +38,7 @@ raft::member_setup meta_member_setup(const meta_context& context, storage::store
 meta_replica::meta_replica(const meta_context& context, raft::domain_id domain, stored_meta stored)
     : context_(context), domain_(domain),
       member_(meta_member_setup(context, std::move(stored.group)),
-              {context.wake, context.courier}) {
+              {context.wake, context.send_log_result}) {
   load(std::move(stored.file));
   index_at_start_ = std::max(member_.last().index, loaded_);
 }

@@ -46,6 +46,7 @@ public:
   void on_return(raft::node_id node, bool is_empty);
 
   const raft::group_member& member() const { return member_; }
+  void on_log_result(raft::log_result& what) { member_.take(what); }
   const meta_catalog& catalog() const { return catalog_; }
   const domain_view& view() const { return view_; }
   /// The catalog has all entries up to here.

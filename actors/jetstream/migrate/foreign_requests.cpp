@@ -40,9 +40,10 @@ void foreign_requests::ask(const routed_ptr& r, const std::string& subject, cons
   const std::string headers =
       foreign_call_headers(r->account(), self.server_name, context_.cluster(), r->request->headers);
   using answer = std::optional<routing::internal_message>;
-  const auto back = [post = context_.courier, alive = std::weak_ptr(alive_), then = std::move(then),
+  const auto back = [defer = context_.defer, alive = std::weak_ptr(alive_), then = std::move(then),
                      otherwise](const answer& m) {
-    post([alive, then, otherwise, m] {
+    if (alive.expired()) return;
+    defer([alive, then, otherwise, m] {
       if (alive.expired()) return;
       if (m && !m->body().empty()) then(*m);
       else otherwise();

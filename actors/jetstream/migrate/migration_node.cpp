@@ -47,7 +47,7 @@ void migration_node::switch_to(bool is_on) {
 
 void migration_node::stop() {
   if (const auto run = journal()) run->interrupt();
-  thread_.stop();
+  lane_.stop();
   switch_to(false);
   if (!listener()) return;
   routing::run_on(listener(), [](routing::internal_client& client) {
@@ -100,16 +100,18 @@ result<void> migration_node::start(migration_options options) {
   if (journal_ && !journal_->has_ended())
     return error{errc::unavailable, "another `troupe migrate` is under way, or is just ending"};
   auto journal = std::make_shared<run_journal>(options);
-  const bool runs = thread_.run([this, journal, options = std::move(options)] {
-    try {
-      node_bus port(parts_.front, listener(), thread_.stopping());
+  const auto work = [this, journal, options = std::move(options)] {
+    {
+      node_bus port(parts_.front, listener(), lane_.stopping());
       run_migration({*this, port, *journal, options});
-    } catch (const std::exception& e) {
-      journal->add({run_event::kind::failed, {}, {}, e.what()});
     }
     journal->end();
-  });
-  if (!runs) return error{errc::unavailable, "JetStream is stopping, or has no thread to spare"};
+  };
+  const auto fail = [journal](const error& why) {
+    journal->add({run_event::kind::failed, {}, {}, why.context});
+    journal->end();
+  };
+  if (auto taken = lane_.try_run({{}, work, fail}); !taken) return taken;
   journal_ = std::move(journal);
   return {};
 }

@@ -11,12 +11,12 @@
 #include <string>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/manager/stream_catalog.hpp"
 #include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/jetstream/migrate/run_journal.hpp"
 #include "actors/jetstream/migrate/traffic_desk.hpp"
 #include "actors/session/link_census.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe::jetstream {
 
@@ -65,7 +65,7 @@ private:
   routing::internal_handle listener_;
   std::vector<cluster_member> members_;
   std::shared_ptr<run_journal> journal_;
-  wait_pool thread_{1, 1};
+  work_lane lane_{"migration"};
 };
 
 } // namespace troupe::jetstream

@@ -16,6 +16,7 @@
 #include "actors/observe/audit.hpp"
 #include "actors/observe/logger.hpp"
 #include "protocol/system_error.hpp"
+#include "storage/files/thread_progress.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -83,6 +84,7 @@ void relay_frames(bus_socket& socket, command_session& session, frame_outbox& ou
                   command_auditor auditor, const std::atomic<bool>& stopping) {
   std::string output;
   for (std::string_view unsent; !stopping && !out.has_overflown();) {
+    storage::note_progress();
     if (unsent.empty()) unsent = output = out.take();
     if (!socket.send_some(unsent)) return;
     auto frame = socket.receive();
@@ -105,43 +107,33 @@ result<void> operator_bus::adopt(int fd, account_lister accounts, const std::str
     return error{errc::unavailable, "eight such commands are under way"};
   const int own = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
   if (own < 0) return error{errc::unavailable, system_error_text(errno)};
-  const bool runs = threads_.run([this, identity, socket = std::make_shared<bus_socket>(own),
-                                  accounts = std::move(accounts), counted = sessions_]() mutable {
-    try {
-      const auto out = std::make_shared<frame_outbox>();
-      command_session session(parts_, accounts, [out](const bus_frame& f) { out->add(f); });
-      relay_frames(*socket, session, *out, command_auditor(identity), threads_.stopping());
-    } catch (const std::exception& e) {
-      log::error("An operator's command failed: {}", e.what());
-    }
-    socket.reset();
-    counted.reset();
-  });
-  if (runs) return {};
-  return error{errc::unavailable, "JetStream is stopping, or has no thread to spare"};
+  // The command learns of an exception by the end of its socket.
+  auto relay = [this, identity, socket = std::make_shared<bus_socket>(own),
+                accounts = std::move(accounts), counted = sessions_] {
+    const auto out = std::make_shared<frame_outbox>();
+    command_session session(parts_, accounts, [out](const bus_frame& f) { out->add(f); });
+    relay_frames(*socket, session, *out, command_auditor(identity), commands_.stopping());
+  };
+  return commands_.try_run({{.name = identity}, std::move(relay), {}});
 }
 
 void operator_bus::serve_console(const console_caller& caller, const console_request& request,
                                  const std::function<void(result<std::string>)>& done) {
   const error busy{errc::unavailable, "Too many console requests wait"};
-  wait_pool* const pool = request.redrive ? &console_redrives_ : &console_calls_;
+  work_lane* const lane = request.redrive ? &console_redrives_ : &console_calls_;
   const nanos begin_by = steady_now() + std::chrono::seconds(5);
-  const auto job = [this, pool, caller, request, done, busy, begin_by] {
-    result<std::string> answer = busy;
-    try {
-      if (steady_now() < begin_by) answer = run_console(parts_, caller, request, pool->stopping());
-    } catch (const std::exception& e) {
-      log::error("A console request failed: {}", e.what());
-      answer = error{errc::io_failed, "The request failed: see the server's log"};
-    }
-    done(std::move(answer));
+  const auto work = [this, lane, caller, request, done, busy, begin_by] {
+    done(steady_now() < begin_by ? run_console(parts_, caller, request, lane->stopping()) : busy);
   };
-  if (!pool->run(job, caller.user->account + ' ' + caller.identity)) done(busy);
+  const auto fail = [done](const error&) {
+    done(error{errc::io_failed, "The request failed: see the server's log"});
+  };
+  if (!lane->try_run({{caller.user->account, {}, caller.identity}, work, fail})) done(busy);
 }
 
 void operator_bus::stop() {
-  for (wait_pool* pool : {&threads_, &console_calls_, &console_redrives_})
-    pool->stop();
+  for (work_lane* lane : {&commands_, &console_calls_, &console_redrives_})
+    lane->stop();
 }
 
 } // namespace troupe::jetstream

@@ -8,9 +8,9 @@
 #include <memory>
 #include <utility>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/operator/command_session.hpp"
 #include "actors/jetstream/operator/console_run.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe::jetstream {
 
@@ -35,8 +35,7 @@ private:
 
   const parts parts_;
   std::shared_ptr<const char> sessions_ = std::make_shared<char>(); // each has a copy
-  wait_pool threads_{most_commands, most_commands};
-  wait_pool console_calls_{8, 64, "console"}, console_redrives_{2, 4, "redrive"};
+  work_lane commands_{"command"}, console_calls_{"console"}, console_redrives_{"redrive"};
 };
 
 } // namespace troupe::jetstream

@@ -33,6 +33,7 @@ raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) 
   out.group = group.id;
   out.lane = raft::lane_of(stream.account->name(), stream.config.name);
   out.label = label_of(stream);
+  out.owner = owner_of(stream);
   out.port = &port;
   if (stream.store.kind == storage::medium::disk) out.log = stream.tools->cluster->log.get();
   out.stored = std::move(group.stored);
@@ -62,7 +63,8 @@ bool may_need_receiver(const raft::group_member& member) {
 stream_replica::stream_replica(const replica_parts& parts)
     : s_(parts), tools_(*s_.setup.tools->cluster),
       port_(tools_.network->port(s_.turns.home().index())),
-      member_(member_setup_of(s_.setup, port_), {[this] { s_.turns.soon(); }, s_.turns.courier()}),
+      member_(member_setup_of(s_.setup, port_),
+              {[this] { s_.turns.soon(); }, s_.turns.to_stream()}),
       report_(s_, {member_, port_, tools_}, files_), repair_(s_, member_, port_, report_) {
   // The founder of a group has inherited all ids, and its peers have no others.
   if (!s_.setup.group->is_sound) begin_recall();
@@ -412,7 +414,7 @@ void stream_replica::lead() {
   // Files without a mark: the founder has lost its own before anybody had copied them.
   if (const auto& report = s_.setup.group->report_empty_start;
       report && files_->marks() == storage::file_marks{})
-    s_.setup.tools->readers->run(report);
+    s_.turns.run_eventually(report);
   leader_.emplace(s_, leader_parts{member_, *files_, *log_, *commits_, *follower_, pulls_});
   if (relay_.take_revocation()) leader_->force_entry();
   report_.on_lead();

@@ -1,7 +1,5 @@
 #include "actors/jetstream/stream/stream_actor.hpp"
 
-#include <caf/send.hpp>
-
 #include <algorithm>
 #include <exception>
 #include <string>
@@ -17,17 +15,13 @@ namespace {
 
 /// Any thread.
 void send_outcome(const caf::actor_addr& to, file_outcome outcome) {
-  if (const auto stream = caf::actor_cast<stream_handle>(to))
-    caf::anon_send(stream, std::make_shared<file_outcome>(std::move(outcome)));
+  weak_handle<stream_handle>{to}(std::make_shared<file_outcome>(std::move(outcome)));
 }
-
-error no_free_thread() { return {errc::unavailable, "no thread is free"}; }
 
 } // namespace
 
 stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_files files)
-    : pinned(cfg), setup_(std::move(setup)),
-      turns_(home(), ctrl(), setup_.account->name(), *setup_.tools->readers, [this] { work(); }),
+    : pinned(cfg), setup_(std::move(setup)), turns_(home(), ctrl(), setup_, [this] { work(); }),
       alarm_(home(), [this] { turns_.soon(); }),
       bus_(*setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)},
            setup_.group ? stream_queue(value(setup_.group->id)) : std::string(),
@@ -67,13 +61,23 @@ stream_actor::behavior_type stream_actor::make_behavior() {
       [this](const end_snapshot& order) { service_.snapshots().end(order.id); },
       [this](const file_outcome_ptr& outcome) {
         std::visit([this](auto& what) { take(what); }, outcome->what);
-        turns_.soon();
-        finish_if_done();
+        after_message();
       },
-      [this](const work_done& what) {
-        what.then();
-        turns_.soon();
-        finish_if_done();
+      [this](const job_done& job) {
+        turns_.on_job_done(job.id);
+        after_message();
+      },
+      [this](const job_failed& job) {
+        fail(std::make_exception_ptr(std::runtime_error(job.reason)));
+      },
+      [this](raft::log_result& what) {
+        role_->on_log_result(what);
+        after_message();
+      },
+      [this](const take_turn&) { after_message(); },
+      [this](const clock_changed&) {
+        watched_trust_ = clock_trust::system; // it may have changed back since
+        after_message();
       },
       [this](const finish_stream& how) -> caf::result<order_done> {
         finishing_ = make_response_promise<order_done>();
@@ -82,6 +86,11 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         return *finishing_;
       },
   };
+}
+
+void stream_actor::after_message() {
+  turns_.soon();
+  finish_if_done();
 }
 
 // Start and end.
@@ -103,6 +112,7 @@ void stream_actor::start_parts() {
                   is_in_memory() ? *setup_.tools->memory_space : *setup_.tools->disk_space,
                   steady_now());
   lane_ = std::make_shared<write_lane>();
+  lane_->owner = owner_of(setup_);
   lane_->jobs.is_replica = setup_.group.has_value();
   lane_->on_unit_done = [to = address()](commit_unit unit, const result<void>& how) {
     send_outcome(to, {unit_written{std::move(unit), how}});
@@ -321,9 +331,8 @@ void stream_actor::check_clock() {
   if (!clock.is_trusted()) read_clock(clock, home());
   const clock_trust trust = clock.trust();
   if (std::exchange(watched_trust_, trust) != trust && trust < clock_trust::system)
-    cluster_clock::of_process().on_change(trust, [this, back = turns_.courier()] {
-      back([this] { watched_trust_ = clock_trust::system; }); // it may have changed back since
-    });
+    cluster_clock::of_process().on_change(trust,
+                                          [send = turns_.to_stream()] { send(clock_changed{}); });
   if (!clock.has_misread_files() || !life_.is_sound() || !role_->give_up_files()) return;
   life_.on_deposed(home().now());
   upkeep_->on_failure();
@@ -396,8 +405,8 @@ void stream_actor::compact() {
     send_outcome(to, {compaction_ended{copy, how}});
   };
   life_.begin_compaction();
-  if (!(is_in_memory() ? tools.memory_compactors : tools.compactors)->run(run))
-    take(compaction_ended{copy, no_free_thread()});
+  work_lane& lane = *(is_in_memory() ? tools.memory_compactors : tools.compactors);
+  if (const auto taken = lane.try_run(turns_.job(run)); !taken) take(compaction_ended{copy, taken});
 }
 
 void stream_actor::take(const compaction_ended& what) {
@@ -465,8 +474,9 @@ void stream_actor::reopen_if_due() {
     send_outcome(to,
                  {files_reopened{open_stream_files(*files, options, config, label, has_group)}});
   };
-  if (plan.pool->run(open)) return;
-  files_reopened failed{no_free_thread()};
+  const auto taken = plan.lane->try_run(turns_.job(open));
+  if (taken) return;
+  files_reopened failed{taken.error()};
   take(failed);
 }
 

@@ -65,6 +65,7 @@ private:
   void finish(bool is_deleted);
   void finish_files(bool is_deleted);
   void finish_if_done();
+  void after_message();
   void release_files();
 
   stream_info describe();

@@ -6,13 +6,13 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <vector>
 
 #include "actors/jetstream/consumer/consumer_limits.hpp"
 #include "actors/jetstream/stream/peer_wish.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
+#include "actors/raft/log_result.hpp"
 #include "protocol/jetstream/stream_info.hpp"
 #include "storage/consumer_state.hpp"
 
@@ -63,9 +63,19 @@ struct end_snapshot {
   snapshot_id id{};
 };
 
-/// Continues a step of a part of the actor, after a read or a write of the log.
-struct work_done {
-  std::function<void()> then;
+/// Asks the actor for a turn.
+struct take_turn {};
+/// The trust in the node's clock has changed.
+struct clock_changed {};
+
+enum class job_id : std::uint64_t {};
+/// A job of `stream_turns::elsewhere` has done its work.
+struct job_done {
+  job_id id{};
+};
+/// A job of this stream has thrown, which fails the stream.
+struct job_failed {
+  std::string reason;
 };
 
 struct order_done {};
@@ -89,7 +99,8 @@ using stream_handle = caf::typed_actor<
     caf::replies_to<begin_snapshot>::with<snapshot_head_ptr>,
     caf::replies_to<read_snapshot>::with<snapshot_piece_ptr>, caf::reacts_to<end_snapshot>,
     // Another thread has finished work of this stream.
-    caf::reacts_to<file_outcome_ptr>, caf::reacts_to<work_done>,
+    caf::reacts_to<file_outcome_ptr>, caf::reacts_to<job_done>, caf::reacts_to<job_failed>,
+    caf::reacts_to<raft::log_result>, caf::reacts_to<take_turn>, caf::reacts_to<clock_changed>,
     // The stream takes no more messages, writes what it has, answers and ends.
     caf::replies_to<finish_stream>::with<order_done>>;
 
@@ -104,7 +115,11 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::read_snapshot)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::end_snapshot)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::snapshot_head_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::snapshot_piece_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::work_done)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::take_turn)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::clock_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::job_done)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::job_failed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::raft::log_result)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::file_outcome_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::order_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_stream)

@@ -50,7 +50,7 @@ struct role_files {
 
 /// How the files are to be opened again.
 struct reopening {
-  wait_pool* pool = nullptr;
+  work_lane* lane = nullptr;
   std::optional<storage::mending_order> mending{}; // comes first
 };
 
@@ -80,6 +80,7 @@ public:
 
   // Turns.
 
+  virtual void on_log_result(raft::log_result& /*what*/) {}
   /// The setup has a new configuration.
   virtual void on_change() = 0;
   /// Throws if the stream cannot go on.

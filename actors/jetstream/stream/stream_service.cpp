@@ -391,7 +391,7 @@ void stream_service::follow(const request_step& step, bool& blocked) {
 
 void stream_service::advance_intake(std::int64_t now) {
   if (blocked_.intake || now < intake_->next_due()) return;
-  // If the pool is full, the work stays due and the alarm tries again.
+  // If the lane is full, the work stays due and the alarm tries again.
   if (blocking_work work = intake_->advance(now, commits_->after_messages()))
     blocked_.intake = turns_.elsewhere(*setup_.tools->readers, std::move(work),
                                        [this] { blocked_.intake = false; });

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/stream/due_work.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -113,9 +113,9 @@ void stream_snapshots::release_space(running& one) {
   one.kept.set(one.messages.kept_bytes());
   auto files = one.messages.take_released();
   if (files.empty()) return;
-  // If the pool is full, they are closed here.
-  setup_.tools->readers->run(
-      [system = setup_.files, files = std::move(files)]() mutable { files.clear(); });
+  // If the lane is full, they are closed here.
+  auto close = [system = setup_.files, files = std::move(files)]() mutable { files.clear(); };
+  setup_.tools->readers->run({owner_of(setup_), std::move(close), {}});
 }
 
 } // namespace troupe::jetstream

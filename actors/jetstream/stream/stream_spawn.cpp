@@ -12,6 +12,10 @@ std::string label_of(const stream_setup& stream) {
   return "Stream '" + stream.account->name() + " > " + stream.config.name + "'";
 }
 
+observe::job_owner owner_of(const stream_setup& stream) {
+  return {stream.account->name(), stream.config.name};
+}
+
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config) {
   if (stream.place.id == 0) return std::nullopt;

@@ -22,6 +22,7 @@
 #include "actors/jetstream/stream/stream_tenant.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
+#include "actors/observe/lane_snapshot.hpp"
 #include "actors/routing/account.hpp"
 #include "storage/disk_reserve.hpp"
 #include "storage/log/log_records.hpp"
@@ -29,7 +30,7 @@
 
 namespace troupe {
 class client_hub;
-class wait_pool;
+class work_lane;
 } // namespace troupe
 
 namespace troupe::jetstream {
@@ -43,9 +44,9 @@ struct role_parts;
 /// Shared by all streams of the node.
 struct stream_tools {
   commit_thread* commits = nullptr;
-  wait_pool* readers = nullptr;    // for work that waits for the disk
-  wait_pool* compactors = nullptr; // ... and takes long
-  wait_pool* memory_compactors = nullptr;
+  work_lane* readers = nullptr;    // for work that waits for the disk
+  work_lane* compactors = nullptr; // ... and takes long
+  work_lane* memory_compactors = nullptr;
   const storage::disk_reserve* reserve = nullptr;
   space_meter *disk_space = nullptr, *memory_space = nullptr;
   std::vector<client_hub*> hubs;                 // by reactor; they can hold publishers back
@@ -111,6 +112,7 @@ struct stream_setup {
 
 /// "Stream 'account > name'", for the log.
 std::string label_of(const stream_setup& stream);
+observe::job_owner owner_of(const stream_setup& stream);
 /// The stream's cluster block, cut to the consumer's replicas. Nothing outside of a cluster.
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config);

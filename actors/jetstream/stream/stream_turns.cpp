@@ -1,10 +1,9 @@
 #include "actors/jetstream/stream/stream_turns.hpp"
 
-#include <caf/send.hpp>
-
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "actors/observe/logger.hpp"
 
@@ -32,10 +31,9 @@ void alarm_timer::not_after(std::int64_t wall, std::int64_t wall_now) {
   not_after(home_.now() + std::min(nanos(std::max(wall, wall_now) - wall_now), longest_alarm));
 }
 
-stream_turns::stream_turns(reactor& home, caf::actor_control_block* stream, std::string account,
-                           wait_pool& readers, call work)
-    : home_(home), stream_(stream), account_(std::move(account)), readers_(readers),
-      work_(std::move(work)), pause_(home, [this] {
+stream_turns::stream_turns(reactor& home, caf::actor_control_block* stream,
+                           const stream_setup& setup, call work)
+    : home_(home), stream_(stream), setup_(setup), work_(std::move(work)), pause_(home, [this] {
         for (const call& then : std::exchange(after_pause_, {}))
           then();
         soon();
@@ -78,32 +76,43 @@ void stream_turns::end_turn() {
   ++number_;
   for (const call& then : std::exchange(after_publishing_, {}))
     then();
-  if (std::exchange(goes_on_, false) && !stopped_) courier()([] {});
+  if (std::exchange(goes_on_, false) && !stopped_) to_stream()(take_turn{});
 }
 
-std::function<void(stream_turns::call)> stream_turns::courier() const {
-  return [to = stream_->address()](call then) {
-    if (const auto stream = caf::actor_cast<stream_handle>(to))
-      caf::anon_send(stream, work_done{std::move(then)});
-  };
+lane_job stream_turns::job(call work) const {
+  return {owner_of(setup_), std::move(work),
+          [send = to_stream()](const error& why) { send(job_failed{why.context}); }};
 }
 
-bool stream_turns::elsewhere(wait_pool& pool, call work, call then) {
-  auto job = [work = std::move(work), then = std::move(then), back = courier()] {
+bool stream_turns::elsewhere(work_lane& lane, call work, call then) {
+  const job_id id{++jobs_};
+  auto work_and_tell = [work = std::move(work), send = to_stream(), id] {
     work();
-    back(then);
+    send(job_done{id});
   };
-  return pool.run(std::move(job), account_);
+  if (!lane.try_run(job(std::move(work_and_tell)))) return false;
+  after_jobs_.emplace(id, std::move(then));
+  return true;
+}
+
+void stream_turns::run_eventually(const call& work) {
+  if (!setup_.tools->readers->try_run(job(work)))
+    after_pause([this, work] { run_eventually(work); });
+}
+
+void stream_turns::on_job_done(job_id id) {
+  if (const auto then = after_jobs_.extract(id)) then.mapped()();
 }
 
 void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
-  const auto read = [this, fetch = store.prefetch(seq), then, back = courier()] {
-    const result<void> fetched = fetch();
-    if (fetched) return back(then);
-    log::error("JetStream cannot read a message, and tries again: {}", fetched.error().context);
-    back([this, then] { after_pause(then); });
+  const auto how = std::make_shared<result<void>>();
+  const auto read = [how, fetch = store.prefetch(seq)] { *how = fetch(); };
+  const auto go_on = [this, how, then] {
+    if (*how) return then();
+    log::error("JetStream cannot read a message, and tries again: {}", how->error().context);
+    after_pause(then);
   };
-  if (!readers_.run(read, account_)) after_pause(std::move(then));
+  if (!elsewhere(*setup_.tools->readers, read, go_on)) after_pause(std::move(then));
 }
 
 void stream_turns::after_pause(call then) {
@@ -116,6 +125,7 @@ void stream_turns::stop() {
   pause_.cancel();
   after_publishing_.clear();
   after_pause_.clear();
+  after_jobs_.clear();
 }
 
 } // namespace troupe::jetstream

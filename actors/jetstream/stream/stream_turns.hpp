@@ -1,18 +1,22 @@
 // Schedules the work of a stream on its reactor: at the end of a turn, outside of any match, and a
 // bounded number of times per turn, so that streams which feed each other cannot starve sockets.
-// Work that waits for the disk goes to a pool and comes back as a message.
+// Work that waits for the disk goes to a lane and comes back as a message.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
-#include "actors/fetch/wait_pool.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/reactor/reactor.hpp"
+#include "actors/reactor/weak_handle.hpp"
+#include "actors/workers/work_lane.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
+
+struct stream_setup;
 
 /// A timer that is only moved forward; its owner checks what is due. It fires at least once a
 /// minute, which bounds the effect of a step of the wall clock.
@@ -36,9 +40,8 @@ class stream_turns final : private turn_hook {
 public:
   using call = std::function<void()>;
 
-  /// Accounts take turns at the pools.
-  stream_turns(reactor& home, caf::actor_control_block* stream, std::string account,
-               wait_pool& readers, call work);
+  stream_turns(reactor& home, caf::actor_control_block* stream, const stream_setup& setup,
+               call work);
 
   reactor& home() const { return home_; }
   /// Counts the turns in which the stream has worked.
@@ -50,12 +53,17 @@ public:
   void next_turn();
   /// Calls `then` once this turn's interest has left for the other reactors.
   void once_published(call then);
-  /// `work` runs in the pool, `then` here afterwards, followed by a turn. False: the pool is full.
-  bool elsewhere(wait_pool& pool, call work, call then);
+  /// Makes a job of this stream. An exception in it fails the stream.
+  lane_job job(call work) const;
+  /// Runs `work` in the lane, and afterwards `then` here, followed by a turn. Returns whether the
+  /// lane has taken the job.
+  [[nodiscard]] bool elsewhere(work_lane& lane, call work, call then);
+  /// Runs `work` in the lane of reads, after a pause if that lane is full.
+  void run_eventually(const call& work);
+  void on_job_done(job_id id);
   /// Brings a message into the system's memory. If that fails, `then` comes after a pause.
   void read_elsewhere(const storage::stream_store& store, stream_seq seq, call then);
-  /// Any thread may call the result with a function that is to run here.
-  std::function<void(call)> courier() const;
+  weak_handle<stream_handle> to_stream() const { return {stream_->address()}; }
   /// Nothing is called from now on.
   void stop();
 
@@ -74,13 +82,14 @@ private:
 
   reactor& home_;
   caf::actor_control_block* stream_;
-  std::string account_;
-  wait_pool& readers_;
+  const stream_setup& setup_;
   call work_;
   turn_end turn_end_{*this};
   // The reactor knows hooks by their address.
   caf::strong_actor_ptr until_worked_, until_turn_end_;
   std::vector<call> after_publishing_, after_pause_;
+  std::map<job_id, call> after_jobs_;
+  std::uint64_t jobs_ = 0;
   alarm_timer pause_;
   std::uint64_t number_ = 1;
   unsigned runs_ = 0; // in this turn
