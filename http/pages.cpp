@@ -49,26 +49,32 @@ result<std::string> pages::varz() {
 }
 
 result<std::string> pages::metrics(metrics_format format) {
-  auto node = source_.node({accounts_request::depth::figures, {}});
+  const std::lock_guard lock(sums_mutex_);
+  auto node = source_.node();
   if (!node) return node.error();
   auto reactors = source_.reactors();
   if (!reactors) return reactors.error();
-  observe::sublist_stats subs;
-  for (auto& account : node->accounts)
-    subs += account.stats;
+  const auto status = board_.for_scrape(now_());
+  metrics_view view{*node, *reactors, *status, measure(), request_counts(), source_.reloads()};
+  const auto render = [&] { return render_metrics(view, sums_, format); };
+  // The first failure ends the questions: a second wait would outlast the scraper's timeout.
+  if (!status->evidence.failure.empty()) return render();
+  const auto figures = source_.node({accounts_request::depth::figures, {}});
+  if (!figures) return render();
+  view.accounts = &figures->accounts;
+  const auto cluster = source_.cluster(routed_interest::nothing);
+  if (!cluster) return render();
+  view.cluster = &*cluster;
+  const auto streams = source_.jetstream({jetstream_depth::consumers});
+  if (!streams) return render();
+  view.jetstream = streams->get();
+  view.healthy = healthz({}).status_code == 200;
+  view.mqtt = source_.mqtt({});
   auto actors = source_.actors(false);
-  if (!actors) return actors.error();
-  auto cluster = source_.cluster(routed_interest::nothing);
-  if (!cluster) return cluster.error();
-  auto streams = source_.jetstream({jetstream_depth::consumers});
-  if (!streams) return streams.error();
+  if (!actors) return render();
   if (*streams) actors->children.push_back(stream_actors(**streams));
-  bool healthy = healthz({}).status_code == 200;
-  auto counts = request_counts();
-  return render_metrics(
-      {*node, *reactors, subs, *actors, *cluster, healthy, measure(), counts, source_.reloads(),
-       streams->get(), status().get(), source_.mqtt({})},
-      format);
+  view.actors = &*actors;
+  return render();
 }
 
 result<std::string> pages::connz(const connz_options& options) {

@@ -86,6 +86,8 @@ private:
   clock now_;
   status_board board_{source_};
   leader_reports leaders_{source_, board_};
+  std::mutex sums_mutex_; // held during a scrape, so that the sums get their values in order
+  rising_sums sums_;
   mutable std::mutex mutex_; // of what follows
   usage_meter usage_;
   std::map<std::string, uint64_t> counts_;

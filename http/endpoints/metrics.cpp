@@ -6,8 +6,6 @@
 #include "http/status/status_metrics.hpp"
 
 #include <algorithm>
-#include <array>
-#include <functional>
 #include <utility>
 
 namespace troupe::http {
@@ -25,15 +23,14 @@ double unix_seconds(observe::wall_time t) {
   return std::chrono::duration<double>(t.time_since_epoch()).count();
 }
 
-/// From the first one on.
 void write_reloads(metrics_writer& w, const reload_outcomes& reloads) {
+  w.family("troupe_config_reloads", counter, "Reloads of the configuration.");
+  w.sample({{"result", "done"}}, reloads.done);
+  w.sample({{"result", "failed"}}, reloads.failed);
   if (reloads.done + reloads.failed == 0) return;
   w.family("troupe_config_last_reload_successful", gauge,
            "0 if the last reload failed: the next start may fail too.");
   w.sample(reloads.last_failed ? 0 : 1);
-  w.family("troupe_config_reloads", counter, "Reloads of the configuration.");
-  w.sample({{"result", "done"}}, reloads.done);
-  w.sample({{"result", "failed"}}, reloads.failed);
 }
 
 void write_node(metrics_writer& w, const metrics_view& view) {
@@ -50,7 +47,7 @@ void write_node(metrics_writer& w, const metrics_view& view) {
            "When the configuration was read last, Unix time.", "seconds");
   w.sample(unix_seconds(node.config_load_time));
   w.family("troupe_healthy", gauge, "1 if /healthz answers 200.");
-  w.sample(view.healthy ? 1 : 0);
+  if (view.healthy) w.sample(*view.healthy ? 1 : 0);
   w.family("troupe_lame_duck", gauge, "1 in lame duck mode.");
   w.sample(node.lame_duck ? 1 : 0);
   w.family("troupe_memory_resident_bytes", gauge, "Memory of the process.", "bytes");
@@ -123,7 +120,15 @@ void write_kinds(metrics_writer& w, const char* name, const char* help, const ki
   w.sample({{"kind", "leafnode"}}, c.leafs);
 }
 
-void write_matching(metrics_writer& w, const observe::sublist_stats& s) {
+void write_matching(metrics_writer& w, const std::vector<account_snapshot>& accounts,
+                    rising_sums& sums) {
+  observe::sublist_stats s;
+  for (const account_snapshot& a : accounts) {
+    s += a.stats;
+    sums.add("matching", a.name,
+             {a.stats.cache_hits, a.stats.num_matches, a.stats.num_inserts, a.stats.num_removes});
+  }
+  const auto [hits, matches, inserts, removes, unused] = sums.sum("matching");
   struct row {
     const char* name;
     metric_type type;
@@ -135,10 +140,10 @@ void write_matching(metrics_writer& w, const observe::sublist_stats& s) {
             "Subscriptions, with those of other servers and imported services.",
             s.num_subscriptions},
         {"troupe_match_cache_entries", gauge, "Subjects in the match caches.", s.num_cache},
-        {"troupe_match_cache_hits", counter, "Matches answered from a cache.", s.cache_hits},
-        {"troupe_matches", counter, "Subjects matched.", s.num_matches},
-        {"troupe_match_inserts", counter, "Subscriptions ever made.", s.num_inserts},
-        {"troupe_match_removes", counter, "Subscriptions ever ended.", s.num_removes}}) {
+        {"troupe_match_cache_hits", counter, "Matches answered from a cache.", hits},
+        {"troupe_matches", counter, "Subjects matched.", matches},
+        {"troupe_match_inserts", counter, "Subscriptions ever made.", inserts},
+        {"troupe_match_removes", counter, "Subscriptions ever ended.", removes}}) {
     w.family(name, type, help);
     w.sample(value);
   }
@@ -184,99 +189,94 @@ void write_accounts(metrics_writer& w, const std::vector<account_snapshot>& acco
 }
 
 struct actor_sum {
-  uint64_t restarts = 0;
+  std::map<std::string, uint64_t> restarts; // by parent and name
   uint64_t depth_max = 0;
   std::map<std::string, uint64_t> states;
 };
 
-void gather(const actor_snapshot& a, std::map<std::string, actor_sum>& kinds) {
+void gather(const actor_snapshot& a, const std::string& parent,
+            std::map<std::string, actor_sum>& kinds) {
   auto& sum = kinds[a.kind];
-  sum.restarts += a.restarts;
+  if (!a.link) sum.restarts[parent + '\0' + a.name] += a.restarts; // a link counts its losses there
   sum.depth_max = std::max(sum.depth_max, a.mailbox_depth);
   ++sum.states[a.state];
   for (auto& child : a.children)
-    gather(child, kinds);
+    gather(child, a.name, kinds);
 }
 
-void write_actors(metrics_writer& w, const actor_snapshot& root) {
+void write_actors(metrics_writer& w, const actor_snapshot& root, rising_sums& sums) {
   std::map<std::string, actor_sum> kinds;
-  gather(root, kinds);
+  for (const char* on_demand : {"stream", "consumer", "helper", "reload"})
+    kinds.try_emplace(on_demand);
+  gather(root, "", kinds);
   kinds.erase("connection"); // only some are described: their number would mislead
   w.family("troupe_actors", gauge, "Actors of the supervision tree, without connections.");
   for (auto& [kind, sum] : kinds)
     for (auto& [state, count] : sum.states)
       w.sample({{"kind", kind}, {"state", state}}, count);
   w.family("troupe_actor_restarts", counter, "Restarts by a supervisor.");
-  for (auto& [kind, sum] : kinds)
-    w.sample({{"kind", kind}}, sum.restarts);
+  for (auto& [kind, sum] : kinds) {
+    for (const auto& [name, restarts] : sum.restarts)
+      sums.add(kind, name, {restarts});
+    w.sample({{"kind", kind}}, sums.sum(kind)[0]);
+  }
   w.family("troupe_actor_mailbox_depth", gauge, "Messages waiting in the fullest mailbox.");
   for (auto& [kind, sum] : kinds)
     w.sample({{"kind", kind}}, sum.depth_max);
 }
 
 /// One sample for each other server: the sum of its routes, the longest round trip.
-void write_routes(metrics_writer& w, const observe::cluster_snapshot& cluster) {
-  struct figures {
-    double rtt_seconds = 0;
-    uint64_t losses = 0; // each of its routes knows those of all
-    std::array<uint64_t, 6> sums{};
-  };
-  std::map<std::string, figures> servers;
-  const auto add = [&](const observe::route_snapshot& r) {
-    figures& f = servers[r.name()];
-    f.rtt_seconds = std::max(f.rtt_seconds, std::chrono::duration<double>(r.rtt).count());
-    f.losses = std::max(f.losses, r.losses);
-    const std::array<uint64_t, 6> more{static_cast<uint64_t>(r.pending_bytes),
-                                       r.in_msgs,
-                                       r.in_bytes,
-                                       r.out_msgs,
-                                       r.out_bytes,
-                                       r.dropped_msgs};
-    std::ranges::transform(f.sums, more, f.sums.begin(), std::plus{});
-  };
-  std::ranges::for_each(cluster.routes, add);
-  std::ranges::for_each(cluster.missing, add);
+void write_routes(metrics_writer& w, const observe::cluster_snapshot& cluster,
+                  const std::vector<link_state>& links) {
   w.family("troupe_routes", gauge, "Routes to other servers of the cluster.");
   w.sample(cluster.routes.size());
   w.family("troupe_routes_missing", gauge, "Routes in the configuration that are not there.");
   w.sample(cluster.missing.size());
   w.family("troupe_route_round_trip_seconds", gauge, "What a PING and its answer last took.",
            "seconds");
-  for (auto& [name, f] : servers)
-    w.sample({{"peer", name}}, f.rtt_seconds);
-  w.family("troupe_route_losses", counter, "Times a connection to the other server was lost.");
-  for (auto& [name, f] : servers)
-    w.sample({{"peer", name}}, f.losses);
-  struct row {
-    const char* name;
-    metric_type type;
-    const char* help;
-    const char* unit;
+  for (const link_state& l : links)
+    if (l.kind == "route")
+      w.sample({{"peer", l.peer}}, std::chrono::duration<double>(l.rtt).count());
+  const auto family = [&](std::string_view name, metric_type type, const char* help,
+                          uint64_t link_state::*member) {
+    w.family(name, type, help, name.ends_with("_bytes") ? "bytes" : "");
+    for (const link_state& l : links)
+      if (l.kind == "route") w.sample({{"peer", l.peer}}, l.*member);
   };
-  static constexpr std::array<row, 6> rows{{
-      {"troupe_route_pending_bytes", gauge, "Bytes that wait for the other server.", "bytes"},
-      {"troupe_route_received_messages", counter, "Messages from the other server.", ""},
-      {"troupe_route_received_bytes", counter, "Payload and headers from the other server.",
-       "bytes"},
-      {"troupe_route_sent_messages", counter, "Messages to the other server.", ""},
-      {"troupe_route_sent_bytes", counter, "Payload and headers to the other server.", "bytes"},
-      {"troupe_route_dropped_messages", counter,
-       "Messages dropped as the other server lagged behind.", ""},
-  }};
-  for (size_t i = 0; i < rows.size(); ++i) {
-    w.family(rows[i].name, rows[i].type, rows[i].help, rows[i].unit);
-    for (auto& [name, f] : servers)
-      w.sample({{"peer", name}}, f.sums[i]);
-  }
+  family("troupe_route_losses", counter, "Times a connection to the other server was lost.",
+         &link_state::losses);
+  family("troupe_route_pending_bytes", gauge, "Bytes that wait for the other server.",
+         &link_state::pending_bytes);
+  family("troupe_route_received_messages", counter, "Messages from the other server.",
+         &link_state::in_msgs);
+  family("troupe_route_received_bytes", counter, "Payload and headers from the other server.",
+         &link_state::in_bytes);
+  family("troupe_route_sent_messages", counter, "Messages to the other server.",
+         &link_state::out_msgs);
+  family("troupe_route_sent_bytes", counter, "Payload and headers to the other server.",
+         &link_state::out_bytes);
+  family("troupe_route_dropped_messages", counter,
+         "Messages dropped as the other server lagged behind.", &link_state::dropped_msgs);
+}
+
+void write_requests(metrics_writer& w, std::map<std::string, uint64_t> requests) {
+  for (const char* path :
+       {"/", "/accountz", "/accstatz", "/actorz", "/backlogz", "/connz", "/consumerz", "/gatewayz",
+        "/healthz", "/historyz", "/jsz", "/leaderz", "/leafz", "/metrics", "/mqttz", "/routez",
+        "/statusz", "/streamz", "/subsz", "/varz"})
+    requests.try_emplace(path);
+  w.family("troupe_monitoring_requests", counter, "Requests for monitoring pages.");
+  for (auto& [path, count] : requests)
+    w.sample({{"path", path}}, count);
 }
 
 } // namespace
 
-std::string render_metrics(const metrics_view& view, metrics_format format) {
+std::string render_metrics(const metrics_view& view, rising_sums& sums, metrics_format format) {
   metrics_writer w(format);
   write_node(w, view);
   write_reloads(w, view.reloads);
-  if (view.status != nullptr) write_status_metrics(w, *view.status);
+  write_status_metrics(w, view.status);
   write_per_reactor(w, view);
   reactor_snapshot sum;
   for (auto& reactor : view.reactors)
@@ -284,15 +284,19 @@ std::string render_metrics(const metrics_view& view, metrics_format format) {
   write_kinds(w, "troupe_slow_consumers", "Peers closed for not reading.", sum.slow_consumers);
   write_kinds(w, "troupe_stale_connections", "Peers closed for not answering PING.",
               sum.stale_connections);
-  write_matching(w, view.subscriptions);
-  write_accounts(w, view.node.accounts);
-  write_actors(w, view.actors);
-  if (!view.cluster.name.empty()) write_routes(w, view.cluster);
+  if (view.accounts != nullptr) {
+    write_matching(w, *view.accounts, sums);
+    write_accounts(w, *view.accounts);
+  }
+  if (view.actors != nullptr) {
+    write_actors(w, *view.actors, sums);
+    sums.end_round();
+  }
+  if (view.cluster != nullptr && !view.cluster->name.empty())
+    write_routes(w, *view.cluster, view.status.evidence.links);
   if (view.jetstream != nullptr) write_jetstream_metrics(w, *view.jetstream);
   write_mqtt_metrics(w, view.mqtt);
-  w.family("troupe_monitoring_requests", counter, "Requests for monitoring pages.");
-  for (auto& [path, count] : view.requests)
-    w.sample({{"path", path}}, count);
+  write_requests(w, view.requests);
   return w.finish();
 }
 

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,23 +18,26 @@ namespace troupe::http {
 /// At most so many accounts have figures of their own; the others are counted.
 inline constexpr size_t metrics_accounts_max = 1000;
 
+class rising_sums;
 struct node_status;
 
 struct metrics_view {
   const observe::node_snapshot& node;
   const std::vector<observe::reactor_snapshot>& reactors;
-  const observe::sublist_stats& subscriptions;
-  const observe::actor_snapshot& actors;
-  const observe::cluster_snapshot& cluster;
-  bool healthy = true;
+  const node_status& status;
   process_usage usage;
-  const std::map<std::string, uint64_t>& requests;
-  reload_outcomes reloads = {};
+  std::map<std::string, uint64_t> requests;
+  reload_outcomes reloads;
+  // These stay empty if the node does not answer, and their families are left out.
+  const std::vector<observe::account_snapshot>* accounts = nullptr;
+  const observe::cluster_snapshot* cluster = nullptr;
   const observe::jetstream_snapshot* jetstream = nullptr;
-  const node_status* status = nullptr;
+  const observe::actor_snapshot* actors = nullptr;
+  std::optional<bool> healthy = {};
   std::vector<observe::mqtt_account> mqtt = {};
 };
 
-std::string render_metrics(const metrics_view& view, metrics_format format = metrics_format::open_metrics);
+/// `sums` carries the counts of ended accounts and actors from scrape to scrape.
+std::string render_metrics(const metrics_view& view, rising_sums& sums, metrics_format format);
 
 } // namespace troupe::http

@@ -10,13 +10,11 @@
 namespace troupe::http {
 namespace {
 
-template <class Connection>
-void add_link_traffic(link_state& link, const Connection& c) {
-  link.pending_bytes += static_cast<uint64_t>(c.pending_bytes);
-  link.in_msgs += static_cast<uint64_t>(c.in_msgs);
-  link.out_msgs += static_cast<uint64_t>(c.out_msgs);
-  link.in_bytes += static_cast<uint64_t>(c.in_bytes);
-  link.out_bytes += static_cast<uint64_t>(c.out_bytes);
+using link_key = std::tuple<std::string_view, std::string_view, std::string_view>;
+
+std::string series_of(const link_key& key) {
+  const auto& [kind, peer, account] = key;
+  return std::string(kind) + '\0' + std::string(peer) + '\0' + std::string(account);
 }
 
 template <class Connection>
@@ -26,7 +24,6 @@ void add_link_connection(link_state& link, const Connection& c) {
   if (link.address.empty()) link.address = join_host_port(c.ip, c.port);
   link.start = std::max(link.start, c.start);
   link.rtt = std::max(link.rtt, c.rtt);
-  add_link_traffic(link, c);
 }
 
 void merge_route(link_state& link, const observe::route_snapshot& route) {
@@ -42,27 +39,39 @@ void merge_route(link_state& link, const observe::route_snapshot& route) {
 
 std::vector<link_state> link_states(const observe::cluster_snapshot& cluster,
                                     const observe::leaf_snapshot& leafs,
-                                    const observe::gateway_snapshot& gateways) {
-  std::map<std::tuple<std::string_view, std::string_view, std::string_view>, link_state> links;
+                                    const observe::gateway_snapshot& gateways, rising_sums& traffic) {
+  std::map<link_key, link_state> links;
+  const auto count = [&](const link_key& key, uint64_t id, const auto& c,
+                         uint64_t dropped) -> link_state& {
+    const auto n = [](auto value) { return static_cast<uint64_t>(value); };
+    traffic.add(series_of(key), std::to_string(id),
+                {n(c.in_msgs), n(c.out_msgs), n(c.in_bytes), n(c.out_bytes), dropped});
+    links[key].pending_bytes += n(c.pending_bytes);
+    return links[key];
+  };
   for (const auto* list : {&cluster.routes, &cluster.missing})
     for (const observe::route_snapshot& route : *list)
-      merge_route(links[{"route", route.name(), ""}], route);
+      merge_route(count({"route", route.name(), ""}, route.rid, route, route.dropped_msgs), route);
   for (const auto* list : {&leafs.links, &leafs.missing})
-    for (const observe::leaf_link_snapshot& leaf : *list)
-      merge_route(links[{"leafnode", leaf.name(), leaf.account}], leaf);
+    for (const observe::leaf_link_snapshot& l : *list)
+      merge_route(count({"leafnode", l.name(), l.account}, l.rid, l, l.dropped_msgs), l);
   for (const observe::remote_gateway_snapshot& remote : gateways.remotes) {
     link_state& link = links[{"gateway", remote.name, ""}];
     link.losses = remote.losses;
     link.last_error = remote.last_error;
+    if (const auto& out = remote.outbound)
+      count({"gateway", remote.name, ""}, out->connection.cid, out->connection, out->dropped_msgs);
     if (remote.outbound) add_link_connection(link, remote.outbound->connection);
     else if (!remote.urls.empty()) link.address = remote.urls.front();
   }
-  for (const observe::gateway_link_snapshot& inbound : gateways.inbound)
-    add_link_traffic(links[{"gateway", inbound.cluster, ""}], inbound.connection);
+  for (const observe::gateway_link_snapshot& in : gateways.inbound)
+    count({"gateway", in.cluster, ""}, in.connection.cid, in.connection, in.dropped_msgs);
 
   std::vector<link_state> out;
   for (auto& [key, link] : links) {
     std::tie(link.kind, link.peer, link.account) = key;
+    std::tie(link.in_msgs, link.out_msgs, link.in_bytes, link.out_bytes, link.dropped_msgs) =
+        std::tuple_cat(traffic.sum(series_of(key)));
     out.push_back(std::move(link));
   }
   std::stable_partition(out.begin(), out.end(), [](const auto& l) { return l.connections == 0; });

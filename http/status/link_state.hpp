@@ -9,6 +9,7 @@
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/observe/gateway_snapshot.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
+#include "http/status/rising_sums.hpp"
 
 namespace troupe::http {
 
@@ -22,13 +23,14 @@ struct link_state {
   observe::wall_time start{};  // of the newest connection
   observe::nanoseconds rtt{0}; // the longest
   uint64_t losses = 0, pending_bytes = 0;
-  uint64_t in_msgs = 0, out_msgs = 0, in_bytes = 0, out_bytes = 0;
+  uint64_t in_msgs = 0, out_msgs = 0, in_bytes = 0, out_bytes = 0, dropped_msgs = 0;
   std::string ip{}; // of a connection
 };
 
-/// Those that are down first.
+/// Returns the links, those that are down first. `traffic` carries the counts of ended connections
+/// from call to call; the caller ends its rounds.
 std::vector<link_state> link_states(const observe::cluster_snapshot& cluster,
                                     const observe::leaf_snapshot& leafs,
-                                    const observe::gateway_snapshot& gateways);
+                                    const observe::gateway_snapshot& gateways, rising_sums& traffic);
 
 } // namespace troupe::http

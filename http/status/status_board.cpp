@@ -47,8 +47,9 @@ survey status_board::take_survey(observe::wall_time now) {
   const auto cluster = ask([&] { return source_.cluster(routed_interest::nothing); });
   const auto leafs = ask([&] { return source_.leafs(routed_interest::nothing); });
   const auto gateways = ask([&] { return source_.gateways(routed_interest::nothing); });
-  s.cluster_name = cluster.name;
-  s.links = link_states(cluster, leafs, gateways);
+  s.cluster_name = s.failure.empty() || !latest_ ? cluster.name : latest_->evidence.cluster_name;
+  s.links = link_states(cluster, leafs, gateways, link_traffic_);
+  if (s.failure.empty()) link_traffic_.end_round();
   s.jetstream_peers = source_.jetstream_peers();
   s.second_jetstreams = source_.second_jetstreams();
   s.migration = source_.migration();
@@ -130,7 +131,14 @@ std::shared_ptr<const node_status> status_board::current(observe::wall_time now)
   next->evidence.jetstream = nullptr;
   next->evidence.actors = {};
   fresh_until_ = std::chrono::steady_clock::now() + reuse_time(next->evidence);
+  const std::lock_guard figures_lock(figures_mutex_);
   return latest_ = std::move(next);
+}
+
+std::shared_ptr<const node_status> status_board::for_scrape(observe::wall_time now) {
+  if (const std::lock_guard lock(figures_mutex_); latest_ && !latest_->evidence.failure.empty())
+    return latest_;
+  return current(now);
 }
 
 } // namespace troupe::http

@@ -37,6 +37,8 @@ public:
   /// A survey is reused for a time that grows with the node, up to `survey_interval`, so its cost
   /// does not depend on the number of viewers.
   std::shared_ptr<const node_status> current(observe::wall_time now);
+  /// Like `current`, but leaves it to the periodic survey to wait for a node that does not answer.
+  std::shared_ptr<const node_status> for_scrape(observe::wall_time now);
   /// These three do not wait for a survey.
   std::deque<node_sample> node_history() const;
   std::deque<backlog_sample> backlog_of(const figure_history::consumer_name& consumer) const;
@@ -50,10 +52,11 @@ private:
   monitor_source& source_;
   std::mutex mutex_; // of what follows; held during a survey
   problem_history history_;
-  std::shared_ptr<const node_status> latest_;
+  rising_sums link_traffic_;
   std::chrono::steady_clock::time_point fresh_until_;
   usage_meter usage_;
-  mutable std::mutex figures_mutex_; // to change the next two take both, to read them one
+  mutable std::mutex figures_mutex_; // to change the next three take both, to read them one
+  std::shared_ptr<const node_status> latest_;
   figure_history figures_;
   stream_history streams_;
 };

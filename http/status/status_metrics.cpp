@@ -4,6 +4,8 @@
 #include <array>
 #include <span>
 
+#include "protocol/client/error_text.hpp"
+
 namespace troupe::http {
 namespace {
 
@@ -19,6 +21,43 @@ void write_sync_metrics(metrics_writer& w, const storage::sync_figures& syncs) {
               std::chrono::duration<double>(syncs.all.time).count());
 }
 
+/// Each category starts at 0, since rate() does not see the first sample of a series.
+void write_incident_metrics(metrics_writer& w, const observe::incident_table& incidents) {
+  using event = observe::incident_kind;
+  using enum closed_reason;
+  const auto samples = [&](event kind, const char* label,
+                           std::initializer_list<std::string_view> categories) {
+    auto totals = incidents[kind].totals;
+    for (const std::string_view category : categories)
+      totals.try_emplace(std::string(category));
+    for (const auto& [category, count] : totals)
+      w.sample({{label, category}}, count);
+  };
+  w.family("troupe_clients_refused", metric_type::counter,
+           "Clients closed for a failed login, a failed TLS handshake or a connection limit.");
+  samples(event::login_failed, "reason",
+          {to_text(authentication_timeout), to_text(authentication_failure),
+           to_text(authentication_expired), to_text(missing_account), to_text(credentials_revoked),
+           to_text(proxy_not_trusted), to_text(proxy_required)});
+  samples(event::tls_failed, "reason", {to_text(tls_handshake_failure)});
+  samples(event::connection_limit, "reason",
+          {to_text(max_connections_exceeded), to_text(max_account_connections_exceeded)});
+  w.family("troupe_lines_refused", metric_type::counter,
+           "Messages and subscriptions that would have broken a protocol line.");
+  samples(event::line_refused, "part",
+          {"account", "headers", "length", "origin", "queue", "reply", "subject"});
+  w.family("troupe_mqtt_left_out", metric_type::counter,
+           "Deliveries, headers, retained messages and sessions that MQTT clients did not get.");
+  samples(event::mqtt_left_out, "cause",
+          {"header", "no topic", "qos 2", "retained", "session", "shared", "subscription",
+           "too large", "will"});
+  w.family("troupe_mqtt_store_troubles", metric_type::counter,
+           "Refusals, losses and waits of MQTT's session store and retained messages.");
+  samples(event::mqtt_store, "cause",
+          {"away", "damaged", "ended", "failure", "filters", "full", "import", "lost", "overrun",
+           "response", "retained", "share", "withheld"});
+}
+
 void write_process_metrics(metrics_writer& w, const process_facts& p) {
   constexpr auto gauge = metric_type::gauge;
   w.family("troupe_open_fds", gauge, "Open file descriptors.");
@@ -31,24 +70,7 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
            "When the first certificate of the file expires, Unix time.", "seconds");
   for (const certificate_facts& c : p.certificates)
     w.sample({{"use", c.use}, {"file", c.file}}, c.not_after.time_since_epoch().count());
-  w.family("troupe_clients_refused", metric_type::counter,
-           "Clients closed for a failed login, a failed TLS handshake or a connection limit.");
-  using event = observe::incident_kind;
-  for (const event kind : {event::login_failed, event::tls_failed, event::connection_limit})
-    for (const auto& [reason, count] : p.incidents[kind].totals)
-      w.sample({{"reason", reason}}, count);
-  w.family("troupe_lines_refused", metric_type::counter,
-           "Messages and subscriptions that would have broken a protocol line.");
-  for (const auto& [part, count] : p.incidents[event::line_refused].totals)
-    w.sample({{"part", part}}, count);
-  w.family("troupe_mqtt_left_out", metric_type::counter,
-           "Deliveries, headers, retained messages and sessions that MQTT clients did not get.");
-  for (const auto& [cause, count] : p.incidents[event::mqtt_left_out].totals)
-    w.sample({{"cause", cause}}, count);
-  w.family("troupe_mqtt_store_troubles", metric_type::counter,
-           "Refusals, losses and waits of MQTT's session store and retained messages.");
-  for (const auto& [cause, count] : p.incidents[event::mqtt_store].totals)
-    w.sample({{"cause", cause}}, count);
+  write_incident_metrics(w, p.incidents);
   if (p.disk_bytes == 0) return;
   w.family("troupe_jetstream_disk_free_bytes", gauge, "Free space on the disk of the store.",
            "bytes");
@@ -58,7 +80,7 @@ void write_process_metrics(metrics_writer& w, const process_facts& p) {
   write_sync_metrics(w, p.syncs);
   w.family("troupe_jetstream_acks_dropped", metric_type::counter,
            "Acks dropped while they waited for the disk.");
-  const auto& dropped = p.incidents[event::acks_dropped].totals;
+  const auto& dropped = p.incidents[observe::incident_kind::acks_dropped].totals;
   w.sample(dropped.empty() ? 0 : dropped.begin()->second);
 }
 

@@ -126,6 +126,7 @@ TEST_CASE("metrics: one label for each other server, whatever its name", "[http]
   fake_source source = clustered();
   CHECK(contains(body_of(source, "/metrics"), "troupe_route_losses_total{peer=\"n2\"} 3\n"));
   source.a_cluster.routes.push_back(a_route()); // a second one to the same server
+  source.a_cluster.routes.back().rid = 8;
   source.a_cluster.missing.push_back(a_route());
   source.a_cluster.missing.back().remote_name = "a\"b\\c\nd";
   const std::string page = body_of(source, "/metrics");

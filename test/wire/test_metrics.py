@@ -3,6 +3,7 @@
 import os
 import re
 import unittest
+from pathlib import Path
 
 from harness import WireCase, msg, pub, wait_until
 from harness.cluster_case import cluster_url
@@ -72,6 +73,28 @@ class Metrics(WireCase):
         self.assertEqual(figures(), (0, done, failed + 1))
         self.server.reload(self.config)
         self.assertEqual(figures(), (1, done + 1, failed + 1))
+
+    def test_fixed_labels_start_at_zero(self) -> None:
+        """The labels are read from the code that counts them."""
+        def found(pattern: str, *files: str) -> set[str]:
+            root = Path(__file__).resolve().parents[2]
+            return {label for name in files for path in root.glob(name) for label in re.findall(pattern, path.read_text())}
+
+        self.server = self.start(monitor=True)
+        families = self.families()
+        for name, labels in {
+            "troupe_config_reloads": {"done", "failed"},
+            "troupe_clients_refused": {"Authentication Failure", "Authentication Timeout", "Authentication Expired", "Missing Account",
+                                       "Credentials Revoked", "Proxy Not Trusted", "Proxy Required", "TLS Handshake Failure",
+                                       "Maximum Connections Exceeded", "Maximum Account Connections Exceeded"},
+            "troupe_lines_refused": found(r'return \{"(\w+)", ', "protocol/peer/encoder.?pp", "actors/routing/message.hpp"),
+            "troupe_mqtt_left_out": found(r'\{"([\w ]+)",\s+"', "actors/mqtt/mqtt_connection.cpp"),
+            "troupe_mqtt_store_troubles": found(r'report(?:\(|_trouble\([^,]+,)\s*"([\w ]+)"', "actors/mqtt/**/*pp"),
+            "troupe_monitoring_requests": found(r'(?:\{"/[^"]*", |count\()"(/[^"]*)"', "http/router.cpp"),
+        }.items():
+            with self.subTest(name):
+                self.assertEqual({key[0][1]: n for key, n in families[name]["samples"].items()},
+                                 {label: int(label == "/metrics") for label in labels})
 
     def test_documented(self):
         config = self.config + 'server_name: s\ncluster { name: a, listen: "127.0.0.1:-1" }\n'

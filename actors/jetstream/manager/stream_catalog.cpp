@@ -138,7 +138,9 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
   observe::jetstream_snapshot all;
   std::vector<stream_handle> asked;
   std::vector<std::size_t> owners; // of each asked stream, in all.accounts
-  std::unique_lock lock(mutex);
+  // A survey has to end within the 10 s of a scrape, and comes here twice.
+  std::unique_lock lock(mutex, std::chrono::seconds(4));
+  if (!lock) return error{errc::unavailable, "the JetStream manager did not answer in time"};
   all.options = options;
   all.options.key = all.options.prev_key = "";
   all.memory = as_bytes(usage->memory.used);
@@ -177,7 +179,7 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
   const bool complete = ask_streams<stream_snapshot_ptr>(
       system, asked,
       report_stream{query.depth == depth::consumers, query.is_survey, query.consumer},
-      caf::duration{std::chrono::seconds(10)},
+      caf::duration{std::chrono::seconds(query.is_survey ? 5 : 10)},
       [&](std::size_t i, const stream_snapshot_ptr& stream) {
         all.accounts[owners[i]].streams.push_back(*stream);
       });

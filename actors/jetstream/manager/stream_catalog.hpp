@@ -75,7 +75,7 @@ struct account_entry {
 };
 
 struct stream_catalog {
-  mutable std::mutex mutex;
+  mutable std::timed_mutex mutex;
   std::map<std::string, account_entry, std::less<>> accounts;
   config::jetstream_options options; // max_memory and max_storage are those in force
   std::int64_t max_payload = 0;
