@@ -39,7 +39,8 @@ void merge_route(link_state& link, const observe::route_snapshot& route) {
 
 std::vector<link_state> link_states(const observe::cluster_snapshot& cluster,
                                     const observe::leaf_snapshot& leafs,
-                                    const observe::gateway_snapshot& gateways, rising_sums& traffic) {
+                                    const observe::gateway_snapshot& gateways,
+                                    rising_sums& traffic) {
   std::map<link_key, link_state> links;
   const auto count = [&](const link_key& key, uint64_t id, const auto& c,
                          uint64_t dropped) -> link_state& {

@@ -31,6 +31,7 @@ struct link_state {
 /// from call to call; the caller ends its rounds.
 std::vector<link_state> link_states(const observe::cluster_snapshot& cluster,
                                     const observe::leaf_snapshot& leafs,
-                                    const observe::gateway_snapshot& gateways, rising_sums& traffic);
+                                    const observe::gateway_snapshot& gateways,
+                                    rising_sums& traffic);
 
 } // namespace troupe::http

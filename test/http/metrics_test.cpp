@@ -1,4 +1,5 @@
-// /metrics over several scrapes: no counter falls, and a part that does not answer costs only its families.
+// /metrics over several scrapes: no counter falls, and a part that does not answer costs only its
+// families.
 #include <string>
 
 #include "http/pages.hpp"

@@ -26,6 +26,7 @@ endforeach()
 
 # Packs everything once, bootstraps a Debian at its first run, and starts five machines.
 set_tests_properties(service.package PROPERTIES TIMEOUT 1200 COST ${TROUPE_LONG_TEST})
+set_tests_properties(service.alerts PROPERTIES TIMEOUT 600) # the rules wait for a minute
 set_tests_properties(service.docs PROPERTIES TIMEOUT 300) # one page after the other
 set_tests_properties(service.bench PROPERTIES TIMEOUT 300) # servers under valgrind
 

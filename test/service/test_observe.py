@@ -5,37 +5,22 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import time
 import unittest
-import urllib.parse
 import urllib.request
-from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "test" / "wire"))
 
-from harness import free_port, toolbox, wait_until  # noqa: E402
+from harness import wait_until  # noqa: E402
 from harness.certificates import Authority  # noqa: E402
 from harness.cluster_case import cluster_url  # noqa: E402
+from harness.held_threads import hung_reactors  # noqa: E402
 from harness.jetstream import Asker  # noqa: E402
-from harness.server import die_with_parent  # noqa: E402
-from harness.status_case import LOGIN, USERS, StatusCase  # noqa: E402
-
-OBSERVE = ROOT / "deploy" / "observe"
-DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-
-def tool(name: str) -> str:
-    for package in dict.fromkeys(["prometheus", name]):  # Debian 13 has a package promtool
-        try:
-            if found := shutil.which(name) or shutil.which(f"{toolbox.debian_package(package)}/usr/bin/{name}"):
-                return found
-        except (OSError, ValueError, subprocess.SubprocessError):
-            continue
-    raise unittest.SkipTest(f"no {name} (apt-get install prometheus)")
+from harness.status_case import LOGIN, USERS, StatusCase, metric  # noqa: E402
+from prometheus import DIRECT, OBSERVE, Prometheus, tool  # noqa: E402
 
 
 @unittest.skipIf(os.environ.get("WIRE_SANITIZED"), "the files are the same in every build")
@@ -68,23 +53,15 @@ class Observe(StatusCase):
             done = subprocess.run([tool("promtool"), *args.split()], cwd=OBSERVE, input=metrics, capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def test_a_scrape_outlasts_hung_reactors(self) -> None:
+        with hung_reactors(self.server):
+            wait_until(lambda: metric(self.server, "troupe_problems", kind="unresponsive"), "the problem", 30)
+            self.assertEqual(metric(self.server, "troupe_problems", kind="login_failed"), 1)
+        wait_until(lambda: not metric(self.server, "troupe_problems", kind="unresponsive"), "the next survey", 60)
+        self.assertEqual(metric(self.server, "troupe_account_connections", account="SHOP"), 1)
+
     def test_alerts_and_panels_in_prometheus(self) -> None:
-        address = f"127.0.0.1:{free_port()}"
-        config = (OBSERVE / "prometheus.yml").read_text().replace("8222", str(self.server.monitor_port)).replace("15s", "1s")
-        self.server.write("prometheus.yml", config)
-        shutil.copy(OBSERVE / "alerts.yml", self.server.dir)
-        prometheus = self.enterContext(subprocess.Popen(
-            [tool("prometheus"), "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=error",
-             f"--web.listen-address={address}"], cwd=self.server.dir, preexec_fn=die_with_parent))
-        self.addCleanup(prometheus.kill)
-
-        def query(expression: str) -> Any:
-            try:
-                with DIRECT.open(f"http://{address}/api/v1/query?query={urllib.parse.quote(expression)}", timeout=10) as answer:
-                    return json.load(answer)["data"]["result"]
-            except OSError:
-                return None
-
+        query = Prometheus(self, [self.server], "1s").query
         wait_until(lambda: query('ALERTS{alertname="TroupeLoginFailed"}'), "the alert", 60)
         for panel in json.loads((OBSERVE / "grafana.json").read_text())["panels"]:
             for target in panel["targets"]:

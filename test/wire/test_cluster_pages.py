@@ -176,6 +176,7 @@ class Own(Pages, ClusterCase):
         link, = self.cluster_actor(second)["children"]
         self.assertEqual((link["name"], link["restarts"]), (name, 1))
         self.assertEqual(self.metric(second, "troupe_route_losses"), {(("peer", name),): 1})
+        self.assertEqual(set(self.metric(second, "troupe_actor_restarts").values()), {0})
 
     def test_the_dashboard_lists_the_links(self) -> None:
         browser.require()
