@@ -8,8 +8,13 @@ lineage_core::lineage_core(lineage_record stored, store_mark found, std::set<gro
     : record_(std::move(stored)), unsettled_(std::move(groups)), is_new_(record_.runs.empty()) {
   std::vector<store_mark>& runs = record_.runs;
   if (!is_new_) runs.back().frames = found.frames;
-  runs.push_back({std::max(found.run, (is_new_ ? 0 : runs.back().run) + 1), 0});
+  runs.push_back({first_run_from(std::max(found.run, (is_new_ ? 0 : runs.back().run) + 1)), 0});
   if (runs.size() > most_runs) runs.erase(runs.begin());
+}
+
+std::uint64_t lineage_core::first_run_from(std::uint64_t earliest) const {
+  if (record_.runs.empty()) return earliest;
+  return earliest + (record_.runs.back().run + store_tags - earliest % store_tags) % store_tags;
 }
 
 // A run before the first one is that of a replaced disk, or too long ago for a verdict.
@@ -20,16 +25,30 @@ bool lineage_core::has_reached(store_mark mark, std::uint64_t frames) const {
   return own == runs.end() ? mark.run < runs.front().run : mark.frames <= own->frames;
 }
 
+// A peer that this store has met told its mark of an earlier disk then, so any other mark is later.
+// The runs of releases up to 0.2.0 have no tag.
+bool lineage_core::may_be_of_replaced_disk(store_mark mark, node_id witness) const {
+  const std::uint64_t first = record_.runs.front().run, tag = record_.runs.back().run % store_tags;
+  return first != 0 && first % store_tags == tag && mark.run % store_tags != tag
+         && std::ranges::count(record_.peers, witness, &peer_mark::node) == 0;
+}
+
 bool lineage_core::on_beat(const beat& from, const beat& own, std::uint64_t frames) {
   const bool is_member = from.facts.domain == own.facts.domain && own.facts.domain != domain_id{};
   if (from.sender == own.sender || !(is_member || is_new_)) return false;
-  // A peer that hears this node has compared its store with the mark that is replaced here.
-  if (is_member && from.store.run != 0 && std::ranges::count(from.hears, own.start) != 0)
-    remember(from.sender, from.store);
   const auto seen = std::ranges::find(from.peer_stores, own.sender, &peer_mark::node);
-  if (seen == from.peer_stores.end() || has_reached(seen->mark, frames)) return false;
+  const bool is_behind = seen != from.peer_stores.end() && !has_reached(seen->mark, frames);
+  // The sender counts as met only once the runs have passed such a mark.
+  const bool is_unproven =
+      is_behind && !is_new_ && may_be_of_replaced_disk(seen->mark, from.sender);
+  // A peer that hears this node has compared its store with the mark that is replaced here.
+  if (is_member && !is_unproven && from.store.run != 0
+      && std::ranges::count(from.hears, own.start) != 0)
+    remember(from.sender, from.store);
+  if (!is_behind) return false;
   unknown_run_ = std::max(unknown_run_, seen->mark.run);
-  const bool is_news = !is_new_ && !std::exchange(is_old_, true);
+  is_old_ = !is_new_;
+  const bool is_news = is_old_ && !is_unproven && !std::exchange(is_proven_old_, true);
   if (is_new_ || unsettled_.empty()) begin_anew();
   return is_news;
 }
@@ -58,7 +77,7 @@ void lineage_core::settle(group_id group) {
 
 void lineage_core::begin_anew() {
   const std::uint64_t last = std::max(record_.runs.back().run, unknown_run_);
-  record_.runs.assign(1, {last + 1, 0});
+  record_.runs.assign(1, {first_run_from(last + 1), 0});
   unknown_run_ = 0;
   is_urgent_ = true;
 }

@@ -5,6 +5,10 @@
 // that has never reached such a mark has forgotten votes or entries. A false alarm costs a doubt,
 // and no data.
 //
+// A run's number is the wall time of its start, rounded up so that all runs of a store leave the
+// same remainder, its *tag*. The tag tells them from the runs of a disk that the store has
+// replaced.
+//
 // Pure.
 #pragma once
 
@@ -32,12 +36,16 @@ void fields(auto& io, lineage_record& x) { io(x.runs, x.peers); }
 class lineage_core {
 public:
   static constexpr std::size_t most_runs = 64;
+  /// A prime, so that coarse clocks reach all tags. It is also the runs' spacing in microseconds.
+  static constexpr std::uint64_t store_tags = 4093;
 
   /// Without runs the store is new. `found`: the wall time and the log's frames at this start.
   /// `groups`: those that it may have forgotten something of.
   lineage_core(lineage_record stored, store_mark found, std::set<group_id> groups);
 
-  /// True if this beat is the first to show that the store is old.
+  /// Compares the store with the sender's mark of it. Returns true if this beat is the first to
+  /// prove that the store is old. A mark that may be a replaced disk's only puts the groups in
+  /// doubt.
   bool on_beat(const beat& from, const beat& own, std::uint64_t frames);
   /// An old store tells no mark until all its groups are settled. So its peers keep the one that
   /// shows its age, in case it crashes before.
@@ -57,13 +65,15 @@ public:
 
 private:
   bool has_reached(store_mark mark, std::uint64_t frames) const;
+  bool may_be_of_replaced_disk(store_mark mark, node_id witness) const;
+  std::uint64_t first_run_from(std::uint64_t earliest) const;
   void remember(node_id peer, store_mark mark);
   void begin_anew();
 
   lineage_record record_, saved_;
   std::set<group_id> unsettled_;
   std::uint64_t unknown_run_ = 0; // the highest in a mark that it has not reached
-  bool is_new_, is_old_ = false, is_urgent_ = false;
+  bool is_new_, is_old_ = false, is_proven_old_ = false, is_urgent_ = false;
 };
 
 } // namespace troupe::raft

@@ -17,6 +17,10 @@ beat member_beat(std::uint64_t node) {
   return out;
 }
 
+constexpr std::uint64_t run_at(std::uint64_t time, std::uint64_t tag = 7) {
+  return time * lineage_core::store_tags + tag;
+}
+
 /// It has the runs 100 with 5 frames and 200 with 8, and now run 300 with 9.
 struct started_store {
   bool hears_of(store_mark mark) {
@@ -29,7 +33,7 @@ struct started_store {
     return own;
   }
 
-  lineage_core core{{{{100, 5}, {200, 0}}, {}}, {300, 8}, {meta_group}};
+  lineage_core core{{{{run_at(100), 5}, {run_at(200), 0}}, {}}, {run_at(300), 8}, {meta_group}};
   beat theirs = member_beat(2);
 };
 
@@ -60,39 +64,87 @@ TEST_CASE("raft log: a member that has lost its list of members", "[raft]") {
 }
 
 TEST_CASE("lineage: a store is old if a peer has seen a state that it never had", "[raft]") {
-  for (const store_mark had : {store_mark{100, 5}, {200, 8}, {300, 9}, {99, 1000}})
+  for (const store_mark had :
+       {store_mark{run_at(100), 5}, {run_at(200), 8}, {run_at(300), 9}, {run_at(99), 1000}})
     CHECK_FALSE(started_store{}.hears_of(had));
-  for (const store_mark other : {store_mark{100, 6}, {200, 9}, {250, 1}, {300, 10}, {400, 1}})
+  for (const store_mark other : {store_mark{run_at(100), 6},
+                                 {run_at(200), 9},
+                                 {run_at(250), 1},
+                                 {run_at(300), 10},
+                                 {run_at(400), 1}})
     CHECK(started_store{}.hears_of(other));
   CHECK_FALSE(started_store{}.hears_of({UINT64_MAX, 1}));
   started_store elsewhere;
   elsewhere.theirs.facts.domain = domain_id{2};
-  CHECK_FALSE(elsewhere.hears_of({250, 1}));
+  CHECK_FALSE(elsewhere.hears_of({run_at(250), 1}));
 }
 
 TEST_CASE("lineage: a mark is told once its run and any doubt are durable", "[raft]") {
   started_store f;
   CHECK(f.told().store == store_mark{});
   f.core.on_saved(f.core.record());
-  CHECK(f.told().store == store_mark{300, 9});
-  REQUIRE(f.hears_of({400, 1}));
-  CHECK_FALSE(f.hears_of({400, 1}));
+  CHECK(f.told().store == store_mark{run_at(300), 9});
+  REQUIRE(f.hears_of({run_at(400), 1}));
+  CHECK_FALSE(f.hears_of({run_at(400), 1}));
   CHECK(f.core.must_doubt(meta_group));
   CHECK(f.told().store == store_mark{});
   f.core.settle(meta_group);
   CHECK_FALSE(f.core.must_doubt(meta_group));
   f.core.on_saved(f.core.record());
-  CHECK(f.told().store == store_mark{401, 9});
-  f.core = {f.core.record(), {310, 9}, {meta_group}};
-  CHECK_FALSE(f.hears_of({400, 1}));
+  CHECK(f.told().store == store_mark{run_at(401), 9});
+  f.core = {f.core.record(), {run_at(310), 9}, {meta_group}};
+  CHECK_FALSE(f.hears_of({run_at(400), 1}));
 }
 
 TEST_CASE("lineage: a new disk is not old, though its clock is behind", "[raft]") {
   started_store f;
-  f.core = {{}, {300, 1}, {meta_group}};
-  CHECK_FALSE(f.hears_of({400, 7}));
-  f.core = {f.core.record(), {310, 9}, {meta_group}};
-  CHECK_FALSE(f.hears_of({400, 7}));
+  f.core = {{}, {run_at(300), 1}, {meta_group}};
+  CHECK_FALSE(f.hears_of({run_at(400), 7}));
+  f.core = {f.core.record(), {run_at(310), 9}, {meta_group}};
+  CHECK_FALSE(f.hears_of({run_at(400), 7}));
+}
+
+TEST_CASE("lineage: a new disk whose clock is behind restarts before it meets a peer", "[raft]") {
+  started_store f;
+  const auto restart = [&f](std::uint64_t time) {
+    f.core = {f.core.record(), {time, 9}, {meta_group}};
+  };
+  const store_mark other_disk{run_at(GENERATE(305U, 400U), 8), 7};
+  f.theirs.store = {7, 8};
+  f.theirs.hears = {incarnation{10}};
+  f.core = {{}, {run_at(300), 1}, {meta_group}};
+  const lineage_record copy = f.core.record();
+  restart(run_at(310, 99));
+  SECTION("the mark of the replaced disk raises no alarm") {
+    for (const std::uint64_t time : {320U, 330U}) {
+      restart(run_at(time, 55));
+      CHECK_FALSE(f.hears_of(other_disk));
+      CHECK_FALSE(f.hears_of(other_disk));
+      CHECK(f.core.must_doubt(meta_group));
+    }
+    f.core.settle(meta_group);
+    CHECK_FALSE(f.hears_of(other_disk));
+    CHECK(f.told().peer_stores.size() == 1);
+  }
+  SECTION("a copy of it is old, also for a witness that it has never met") {
+    const store_mark later = f.core.record().runs.back();
+    f.core = {copy, {run_at(320, 55), 9}, {meta_group}};
+    CHECK_FALSE(f.hears_of(other_disk));
+    CHECK(f.hears_of(later));
+  }
+  SECTION("it is old if a peer that it has met has seen another disk since") {
+    f.hears_of({});
+    restart(run_at(500));
+    CHECK(f.hears_of(other_disk));
+  }
+}
+
+TEST_CASE("lineage: a store of a release without tags is old by any later mark", "[raft]") {
+  started_store f;
+  lineage_record stored{{{100, 5}, {200, 0}}, {}};
+  if (GENERATE(false, true)) stored.runs.assign(1, {});
+  f.core = {stored, {300, 8}, {meta_group}};
+  CHECK(f.hears_of({250, 1}));
 }
 
 TEST_CASE("lineage: a peer's mark is replaced only after that peer has heard it", "[raft]") {

@@ -96,7 +96,6 @@ void fault_injector::restart_after(nanos duration, size_t node) {
     world_.trace(host_of_node(node), "starts");
     if (shape_.is_in_memory) ++losses_[node];
     world_.hosts[node].disk.files().space = UINT64_MAX;
-    if (backdated_.contains(node)) ++backdated_[node];
     world_.start(node);
     if (forgetful_.contains(node)) look_for_doubt(node, 25);
   });
@@ -129,12 +128,9 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
     return restart_after(duration, node);
   case rare_path::pause:
     return pause(server, duration);
-  case rare_path::clock_step: {
-    const nanos before = host.wall_offset;
+  case rare_path::clock_step:
     host.wall_offset = (world_.up_to(4s) - 2s) * (world_.below(2) == 0 ? 1 : 1000);
-    if (host.wall_offset < before) set_back_.insert(node);
     return;
-  }
   case rare_path::slow_disk:
     host.disk_delay = world_.up_to(400ms);
     calm_from_ =
@@ -265,7 +261,6 @@ bool fault_injector::may_forget(size_t node) {
 void fault_injector::wipe(size_t node, nanos duration) {
   if (!may_forget(node)) return;
   note(rare_path::empty_disk, node);
-  if (set_back_.contains(node)) backdated_[node] = 0;
   world_.kill(node);
   world_.hosts[node].disk = simulated_disk{world_.below(UINT64_MAX)};
   ++losses_[node];
@@ -382,10 +377,6 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
     return true;
   if (restored_.contains(node) && !says("has forked")
       && (says("on an old copy of its store:") || says("/quarantine/")))
-    return true;
-  // Its new store seems to predate the replaced one, just as an old copy does.
-  if (backdated_.contains(node) && backdated_.at(node) > 1 && !says("has forked")
-      && says("on an old copy of its store:"))
     return true;
   if (says("a majority of its replicas")) return !filled_.empty();
   return (filled_.contains(node) && (says("no space") || says("disk is full")))

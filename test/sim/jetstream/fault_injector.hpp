@@ -76,9 +76,7 @@ private:
   const jetstream_shape& shape_;
   std::vector<rare_path> kinds_;
   std::set<size_t> forgetful_, filled_;
-  std::set<size_t> damaged_;  // for good, since a node that seems healthy may not have noticed yet
-  std::set<size_t> set_back_; // its clock
-  std::map<size_t, size_t> backdated_; // starts on an empty disk that came after that
+  std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
   std::vector<size_t> losses_;
   std::set<size_t> restored_;                               // on an old copy
   std::map<std::pair<size_t, rare_path>, size_t> failures_; // of actors, by node and kind
