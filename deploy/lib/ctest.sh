@@ -2,7 +2,8 @@
 # shellcheck disable=SC2154  # jobs comes from common.sh
 # One run of ctest over several build folders. Sourced after common.sh, with `set -o pipefail`.
 
-# report LOG STARTED: passes ctest's output on, and ends with its summary. Above that stands what was skipped, and why.
+# report LOG STARTED: passes ctest's output on, and ends with its summary. Above that stands what was skipped, and why,
+# and how often `ReplicaCase.lead` had to repeat a step-down.
 report() {
   local line summary=''
   while IFS= read -r line; do
@@ -13,6 +14,8 @@ report() {
     fi
   done
   [[ ! -r $1 ]] || awk '/^[0-9]+\/[0-9]+ Testing: / { sub(/^[^:]*: /, ""); name = $0 }
+    /repeated step-down: / { repeats++; if (!repeated[name]++) names = names ", " name }
+    END { if (repeats) print "repeated step-downs: " repeats ", in " substr(names, 3) }
     sub(/^.*skipped: /, "") && !seen[name, $0]++ { print "skipped: " name ": " $0 }' "$1"
   say "tested in $((SECONDS - $2)) s; $SECONDS s in all"
   printf '%s' "$summary"

@@ -77,6 +77,12 @@ class Commands(unittest.TestCase):
         (self.tree / "build/quick/troupe").write_text('#!/bin/sh\necho "$@"\n')
         self.assertEqual(self.command("run", "-js", "--quick", "-DV").splitlines()[-1], "-m 8222 -js -DV")
 
+    def test_the_summary_counts_repeated_step_downs(self) -> None:
+        self.assertNotIn("step-down", self.command("test"))
+        (self.tree / "output").write_text(".repeated step-down: n1 has not taken S over in time\n" * 2)
+        (self.tree / "CMakeLists.txt").write_text(PROJECT + "add_test(NAME late COMMAND cat ${CMAKE_SOURCE_DIR}/output)\n")
+        self.assertIn("repeated step-downs: 2, in late\n", self.command("test"))
+
     def test_each_mode_adds_a_label(self) -> None:
         for args, labels in (((), ["usual"]), (("--ci",), ["broad", "usual"]), (("--all",), ["broad", "thorough", "usual"])):
             self.command("test", *args)

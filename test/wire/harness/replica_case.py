@@ -136,7 +136,7 @@ class ReplicaCase(StreamCase):
                 wait_until(lambda: self.leader(stream, node) is node, f"{node} to lead {stream}")
             except Timeout as late:
                 if leader.server.log().count(given_up) > before:
-                    print(f"{node} has not taken {stream} over in time", file=sys.stderr)
+                    print(f"repeated step-down: {node} has not taken {stream} over in time", file=sys.stderr)
                     return False
                 late.add_note("\n".join(f"{one}:\n{one.server.log()[-2500:]}" for one in self.others()))
                 raise
