@@ -37,7 +37,8 @@ cluster_report report_cluster(const topology_core& topology, const links::link_h
       link->second.status->describe(one);
       report.numbers.push_back(link->second.number);
     }
-  for (const std::string& address : topology.missing_routes()) {
+  const auto is_open = [&links](link_id route) { return links.contains(route); };
+  for (const std::string& address : topology.missing_routes(is_open)) {
     observe::route_snapshot& one = out.missing.emplace_back();
     one.configured = true;
     add_history(one, history.of_address(address));

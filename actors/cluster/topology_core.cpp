@@ -272,13 +272,18 @@ std::string topology_core::name_of(link_id link) const {
   return it == links_.end() ? std::string{} : it->second.info.server_name;
 }
 
-std::vector<std::string> topology_core::missing_routes() const {
+std::vector<std::string>
+topology_core::missing_routes(const std::function<bool(link_id)>& is_open) const {
+  const auto has_route = [&](const auto& peer) {
+    return std::ranges::any_of(peer.second.slots,
+                               [&](const auto& slot) { return is_open(slot.second.route); });
+  };
   std::vector<std::string> out;
   for (const dial_target& target : dials_.targets()) {
     const auto remote = peers_.all().find(target.server_id);
-    const bool there = (remote != peers_.all().end() && !remote->second.slots.empty())
+    const bool there = (remote != peers_.all().end() && has_route(*remote))
                        || (target.server_id == settings_.self.server_id && target.failures == 0)
-                       || (target.shared && !peers_.all().empty());
+                       || (target.shared && std::ranges::any_of(peers_.all(), has_route));
     if (target.configured && !there) out.push_back(target.to.address);
   }
   return out;

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -74,8 +75,8 @@ public:
   bool has_dialed(link_id link) const;
   /// The server at the other end, once it has introduced itself.
   std::string name_of(link_id link) const;
-  /// Addresses in the configuration without a route to a server there.
-  std::vector<std::string> missing_routes() const;
+  /// Addresses in the configuration without a route to a server there that `is_open`.
+  std::vector<std::string> missing_routes(const std::function<bool(link_id)>& is_open) const;
 
 private:
   struct link_state {

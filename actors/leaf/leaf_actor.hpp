@@ -112,7 +112,10 @@ private:
   leaf_parts parts_;
   links::link_listener listener_;
   leaf_info_ptr info_ = std::make_shared<leaf_info>();
-  leaf_links links_;
+  leaf_links links_{[this](link_id asked) {
+    while (asked < renew_below_)
+      renew_some();
+  }};
   leaf_registry registry_;
   leaf_remotes remotes_;
   leaf_cluster cluster_;

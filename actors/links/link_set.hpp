@@ -48,6 +48,11 @@ using open_links = std::map<link_id, open_link>;
 template <class Actor, class Entry>
 class link_set {
 public:
+  /// `gather` calls `before_query` for each link, the newest first. The supervisor then sends the
+  /// orders that it still owes that link.
+  explicit link_set(std::function<void(link_id)> before_query = {})
+      : before_query_(std::move(before_query)) {}
+
   /// The link will probably carry `account`, whose reactor it prefers: there its messages need no
   /// hand-over. Links that are `one_way_in` are spread by themselves, since each is only the other
   /// direction of an outbound one.
@@ -108,22 +113,24 @@ public:
     Entry gone = std::move(entries_.extract(it).mapped());
     placement(gone.is_one_way_in).remove(gone.reactor);
     if (!gone.last) gone.last = std::make_shared<link_status>();
+    while (const auto waiting = after_down_.extract(gone.id))
+      waiting.mapped()(gone);
     return gone;
   }
   /// At the supervisor's exit: links do not outlive it.
   void abandon() {
+    after_down_.clear();
     for (const auto& [id, link] : std::exchange(entries_, {}))
       caf::anon_send_exit(link.actor, caf::exit_reason::user_shutdown);
   }
 
-  /// Calls `done` in the supervisor once each link has answered or ended, with those of `all` that
-  /// are open.
+  /// Calls `done` in the supervisor with the open links. By then each link has obeyed its earlier
+  /// orders, and the supervisor has handled the `down_msg` of each link that was closing.
   template <class Supervisor>
   void gather(Supervisor& self, const std::function<void(const open_links&)>& done) {
     ++gatherings_;
     const auto at = std::make_shared<gathering>();
     at->done = done;
-    if (!entries_.empty()) at->newest = entries_.rbegin()->first;
     ask_next(self, at);
   }
 
@@ -131,7 +138,7 @@ private:
   struct gathering {
     std::function<void(const open_links&)> done;
     open_links links{};
-    link_id last{}, newest{}; // of those asked, and of those to ask
+    link_id last{UINT64_MAX}; // links with lower ids are yet to be asked
     size_t awaited = 0;
   };
 
@@ -141,25 +148,12 @@ private:
   template <class Supervisor>
   void ask_next(Supervisor& self, const std::shared_ptr<gathering>& at) {
     constexpr size_t most_awaited = 64;
-    for (auto it = entries_.upper_bound(at->last);
-         it != entries_.end() && it->first <= at->newest && at->awaited < most_awaited; ++it) {
-      const Entry& link = it->second;
-      at->last = link.id;
-      if (link.is_closing) continue;
+    for (auto it = entries_.lower_bound(at->last);
+         it != entries_.begin() && at->awaited < most_awaited;) {
+      at->last = (--it)->first;
       ++at->awaited;
-      const auto go_on = [this, &self, at] {
-        --at->awaited;
-        ask_next(self, at);
-      };
-      self.request(caf::actor_cast<typename Actor::handle>(link.actor), caf::infinite,
-                   status_query{})
-          .then(
-              [at, go_on, id = link.id,
-               number = link.gauges->number](const link_status_ptr& status) {
-                if (status->is_open) at->links[id] = {number, status};
-                go_on();
-              },
-              [go_on](const caf::error&) { go_on(); });
+      if (before_query_) before_query_(at->last);
+      ask(self, at, it->second);
     }
     if (at->awaited != 0) return;
     --gatherings_;
@@ -167,6 +161,29 @@ private:
     at->done(at->links);
   }
 
+  /// Asks a link for its status. A closing link is asked again from `on_down`: that request fails
+  /// by a message, which the supervisor takes after it has recorded the loss.
+  template <class Supervisor>
+  void ask(Supervisor& self, const std::shared_ptr<gathering>& at, const Entry& link) {
+    const auto go_on = [this, &self, at, id = link.id] {
+      if (entries_.contains(id) && find(id) == nullptr) {
+        after_down_.emplace(id, [this, &self, at](const Entry& gone) { ask(self, at, gone); });
+        return;
+      }
+      --at->awaited;
+      ask_next(self, at);
+    };
+    self.request(caf::actor_cast<typename Actor::handle>(link.actor), caf::infinite, status_query{})
+        .then(
+            [at, go_on, id = link.id, number = link.gauges->number](const link_status_ptr& status) {
+              if (status->is_open) at->links[id] = {number, status};
+              go_on();
+            },
+            [go_on](const caf::error&) { go_on(); });
+  }
+
+  std::function<void(link_id)> before_query_;
+  std::multimap<link_id, std::function<void(const Entry&)>> after_down_;
   std::map<link_id, Entry> entries_;
   std::map<caf::actor_id, link_id> ended_; // until their `down_msg`
   std::array<link_placement, 2> placements_;

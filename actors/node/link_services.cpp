@@ -2,7 +2,9 @@
 
 #include <caf/send.hpp>
 
+#include "actors/observe/logger.hpp"
 #include "actors/routing/exchange.hpp"
+#include "actors/session/ask_slices.hpp"
 
 namespace troupe {
 namespace {
@@ -95,6 +97,11 @@ void link_services::reload(const node_policy& policy) const {
   leafs->reload(policy);
   if (gateways) gateways->reload(policy);
   if (routes) routes->reload(policy, other_ports_of(*this));
+  // A supervisor answers after its links. The directories come last, behind those links' orders.
+  caf::scoped_actor self{leafs->actor()->home_system()};
+  for (const auto& [actor, name] : actors())
+    if (!ask_one<actor_report_ptr>(self, actor, describe_query{}))
+      return log::warn("Some links may not have the new rules yet: no answer from the {}", name);
 }
 
 void link_services::enter_lame_duck() const {

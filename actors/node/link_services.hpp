@@ -36,6 +36,7 @@ struct link_services {
   void announce(const config::server_options& options) const;
 
   // Any thread, after `open`.
+  /// Sends the new rules, and waits until the links follow them or have closed. Not on a reactor.
   void reload(const node_policy& policy) const;
   void enter_lame_duck() const;
   /// After the clients have gone, so that their last messages still leave.

@@ -90,6 +90,8 @@ peer_info with_pool(peer_info info, int32_t size, int32_t index = 0) {
   return info;
 }
 
+bool is_any_route(link_id) { return true; }
+
 } // namespace
 
 TEST_CASE("topology: a route to oneself is closed and never dialed again", "[cluster]") {
@@ -132,7 +134,7 @@ TEST_CASE("topology: a balancer is dialed until all servers behind it have their
     answer_in_turn({"M", "A", "B", "C"});
     CHECK(routes_to("A") == 3);
   }
-  CHECK(m.core.missing_routes().empty());
+  CHECK(m.core.missing_routes(is_any_route).empty());
 }
 
 TEST_CASE("topology: a reload renames the cluster and keeps its routes", "[cluster]") {
@@ -530,15 +532,16 @@ TEST_CASE("topology: a server in lame duck mode is not dialed again when it leav
 TEST_CASE("topology: a configured route is missing until its server has one", "[cluster]") {
   recorded_topology t(server_m_dialing("10.0.0.9:6222"));
   t.core.start(t.now);
-  CHECK(t.core.missing_routes() == lines{"10.0.0.9:6222"});
+  CHECK(t.core.missing_routes(is_any_route) == lines{"10.0.0.9:6222"});
   t.at(t.now);
   const link_id link{1};
   CHECK(t.core.has_dialed(link));
   t.core.on_introduction(link, peer_named("P"), "10.0.0.9", t.now);
-  CHECK(t.core.missing_routes().empty());
+  CHECK(t.core.missing_routes(is_any_route).empty());
+  CHECK(t.core.missing_routes([](link_id) { return false; }) == lines{"10.0.0.9:6222"});
   CHECK(t.core.name_of(link) == "name of P");
   t.core.on_closed(link, t.now);
-  CHECK(t.core.missing_routes() == lines{"10.0.0.9:6222"});
+  CHECK(t.core.missing_routes(is_any_route) == lines{"10.0.0.9:6222"});
 }
 
 TEST_CASE("topology: the tally awaits each pod of a chart until it is connected", "[cluster]") {

@@ -6,6 +6,7 @@ from typing import Any
 
 from harness import browser, server_binary, wait_until
 from harness.cluster_case import ClusterCase, cluster_url
+from harness.leaf_case import change
 from harness.openmetrics import parse
 from harness.peer import recent_go_server
 from harness.route_peer import RoutePeer
@@ -171,12 +172,17 @@ class Own(Pages, ClusterCase):
         self.assertEqual((link["name"], link["state"], link["restarts"], link["rid"] > 0), (name, "running", 0, True))
         self.joined(seed, second)  # only a route that the peer has confirmed can be lost
         seed.kill()
-        # No row stands for a route whose actor has ended until the supervisor has its down message.
-        wait_until(lambda: [a["state"] for a in self.cluster_actor(second).get("children", [])] == ["connecting"], "the end of the route")
+        wait_until(lambda: self.cluster_actor(second)["children"][0]["state"] == "connecting", "the end of the route")
         link, = self.cluster_actor(second)["children"]
         self.assertEqual((link["name"], link["restarts"]), (name, 1))
         self.assertEqual(self.metric(second, "troupe_route_losses"), {(("peer", name),): 1})
         self.assertEqual(set(self.metric(second, "troupe_actor_restarts").values()), {0})
+
+    def test_a_removed_route_has_ended_when_the_reload_is_done(self) -> None:
+        seed, second = self.start_pair()
+        self.joined(seed, second)
+        change(second, f'"{cluster_url(seed)}"', "")
+        self.assertIn("Router connection closed: Route Removed", second.log().partition("Reloaded server configuration")[0])
 
     def test_the_dashboard_lists_the_links(self) -> None:
         browser.require()

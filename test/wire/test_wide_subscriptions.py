@@ -52,9 +52,18 @@ class Wide(LeafCase):
         hub = self.hub(more=USERS.format(DENY.replace("foo.*", "other")))
         sender, receiver = self.pair(self.user(hub, "b"), self.client(self.spoke(remote(hub, login="a:pw"))))
         change(hub, '"other"', '"foo.*"')
-        hub.wait_log("Leafnode connection closed")  # or the first message may still take the old link
         self.reaches(sender, receiver, "reloaded")
         self.check(sender, receiver)
+
+    def test_no_narrowed_leaf_outlives_the_reload(self) -> None:
+        accounts = [f"E{i}" for i in range(200)]  # more than the hub renews in a turn
+        hub = self.hub("isolate: true, authorization { timeout: 30 }", USERS.format(DENY.replace("foo.*", "other")))
+        self.spoke(*(remote(hub, f"account: {name}", login="a:pw") for name in accounts),
+                   more=f"accounts {{ {', '.join(name + ' {}' for name in accounts)} }}")
+        self.linked(hub, len(accounts))
+        change(hub, '"other"', '"foo.*"')
+        until_reloaded = hub.log().partition("Reloaded server configuration")[0]
+        self.assertGreaterEqual(until_reloaded.count("Leafnode connection closed"), len(accounts))
 
     def test_leaf_that_denies_imports(self) -> None:
         hub = self.hub()
