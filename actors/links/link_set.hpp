@@ -48,8 +48,7 @@ using open_links = std::map<link_id, open_link>;
 template <class Actor, class Entry>
 class link_set {
 public:
-  /// `gather` calls `before_query` for each link, the newest first. The supervisor then sends the
-  /// orders that it still owes that link.
+  /// `gather` calls `before_query` for each link, the newest first, to send orders that are due.
   explicit link_set(std::function<void(link_id)> before_query = {})
       : before_query_(std::move(before_query)) {}
 

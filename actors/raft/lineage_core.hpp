@@ -6,8 +6,7 @@
 // and no data.
 //
 // A run's number is the wall time of its start, rounded up so that all runs of a store leave the
-// same remainder, its *tag*. The tag tells them from the runs of a disk that the store has
-// replaced.
+// same remainder, its *tag*. The tag tells them from the runs of a replaced disk.
 //
 // Pure.
 #pragma once
@@ -44,8 +43,7 @@ public:
   lineage_core(lineage_record stored, store_mark found, std::set<group_id> groups);
 
   /// Compares the store with the sender's mark of it. Returns true if this beat is the first to
-  /// prove that the store is old. A mark that may be a replaced disk's only puts the groups in
-  /// doubt.
+  /// prove that the store is old. A mark that may be a replaced disk's only causes doubt.
   bool on_beat(const beat& from, const beat& own, std::uint64_t frames);
   /// An old store tells no mark until all its groups are settled. So its peers keep the one that
   /// shows its age, in case it crashes before.
