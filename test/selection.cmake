@@ -31,7 +31,7 @@ troupe_list(TROUPE_THOROUGH wire
   replicated.jetstream_api replicated.consumers_push)
 troupe_list(TROUPE_THOROUGH wire replicas_volumes)
 troupe_list(TROUPE_THOROUGH wire import_crash migrate_kills)
-troupe_list(TROUPE_THOROUGH wire mqtt_long)
+troupe_list(TROUPE_THOROUGH wire lanes_long mqtt_long)
 troupe_list(TROUPE_THOROUGH wire ml_dsa)
 troupe_list(TROUPE_THOROUGH wire admin_tools_build nsc nsc_manual varz_files differential_live)
 troupe_list(TROUPE_THOROUGH wire ocsp_links)
@@ -49,10 +49,11 @@ troupe_list(TROUPE_CI_address wire
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
   attacks store_files reload_links levels
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
-  mqtt_store stop failures supervision tokens own_consumers)
+  mqtt_store stop failures supervision lanes lanes_streams tokens own_consumers)
 
-# CI under the thread sanitizer: links, replicas, backups, MQTT takeovers.
-troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers tokens_oidc)
+# CI under the thread sanitizer: links, replicas, backups, MQTT takeovers, lanes.
+troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers tokens_oidc
+  lanes lanes_streams)
 
 # These need a free core. A relay ends after 25 ms without a message; the clients of a storm give up after 1 s.
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)
