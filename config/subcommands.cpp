@@ -43,7 +43,8 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
        {json, timeout, ca, flag("--interval", "<seconds>", "Time between two screens (default: 2)"),
         flag("--count", "<number>", "End after this many screens"),
         flag("--sort", "<order>", "Order of the connections (default: pending)"),
-        flag("--limit", "<number>", "Connections to show (default: 20)")},
+        flag("--limit", "<number>", "Rows to show (default: 20)"),
+        flag("--actors", "", "Show the busiest actors and accounts instead of connections")},
        ""},
   };
 }
@@ -238,6 +239,7 @@ bool* switch_of(operator_command& out, std::string_view flag) {
   if (flag == "--no-consumers") return &out.restore.no_consumers;
   if (flag == "--hang") return &out.hang;
   if (flag == "--release") return &out.release;
+  if (flag == "--actors") return &out.actors;
   if (flag == "--all") return &out.all;
   if (flag == "--dry-run") return &out.dry_run;
   return flag == "--force" ? &out.force : nullptr;

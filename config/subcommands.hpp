@@ -45,7 +45,7 @@ struct operator_command {
   std::string client_id, account, directory, subject, origin, actor;
   std::string config_file, user, token_file;
   bool help = false, json = false, all = false, dry_run = false, force = false;
-  bool hang = false, release = false;
+  bool hang = false, release = false, actors = false;
   std::string ca_file, key_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000};
   int64_t count = 0, limit = 20, run = 0, replicas = 0, keep = 0;

@@ -5,6 +5,7 @@
 // as text.
 #pragma once
 
+#include "actors/observe/busy_snapshot.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/observe/gateway_snapshot.hpp"
 #include "actors/observe/incidents.hpp"
@@ -100,6 +101,7 @@ public:
   /// Names of the servers behind leaf connections with a second JetStream in this domain.
   virtual std::vector<std::string> second_jetstreams() { return {}; }
   virtual observe::migration_progress migration() { return {}; }
+  virtual observe::busy_snapshot busy() { return {}; }
   virtual bool is_removed_from_jetstream() { return false; }
   /// Logins refused because their accounts are not pinned.
   virtual uint64_t pinned_account_fails() { return 0; }

@@ -56,6 +56,7 @@ result<std::string> pages::metrics(metrics_format format) {
   if (!reactors) return reactors.error();
   const auto status = board_.for_scrape(now_());
   metrics_view view{*node, *reactors, *status, measure(), request_counts(), source_.reloads()};
+  view.busy = source_.busy();
   const auto render = [&] { return render_metrics(view, sums_, format); };
   // The first failure ends the questions: a second wait would outlast the scraper's timeout.
   if (!status->evidence.failure.empty()) return render();
@@ -190,7 +191,8 @@ result<std::string> pages::actorz() {
   auto streams = source_.jetstream({jetstream_depth::consumers});
   if (!streams) streams = source_.jetstream({jetstream_depth::statuses}); // a reactor is stuck
   if (streams && *streams) root->children.push_back(stream_actors(**streams));
-  return render_actorz(*root, streams ? streams->get() : nullptr, node->server_id, now_());
+  return render_actorz(*root, source_.busy(), streams ? streams->get() : nullptr, node->server_id,
+                       now_());
 }
 
 result<std::string> pages::statusz(const statusz_options& options) {
@@ -207,6 +209,7 @@ result<std::string> pages::statusz(const statusz_options& options) {
   for (const link_state& link : current->evidence.links)
     if (options.peers && link.kind == "route" && link.connections > 0) peers.push_back(link.server_id);
   if (!peers.empty()) view.peer_answers = source_.ask_peers(peers);
+  view.busy = source_.busy();
   return render_statusz(options, view);
 }
 

@@ -78,6 +78,7 @@ void directory_actor::run_at_turn_end() {
 void directory_actor::at_turn_end() {
   const caf::strong_actor_ptr until_done = std::exchange(until_turn_end_, nullptr);
   if (!directory_) return;
+  const busy_scope busy(*this);
   spare_orders_.clear();
   orders_.swap(spare_orders_);
   for (const order& next : spare_orders_)

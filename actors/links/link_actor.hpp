@@ -36,6 +36,7 @@ public:
 
   const char* name() const override { return "link"; }
   std::string fault_label() { return connection_.status()->is_open ? protocol().label() : ""; }
+  void describe_load(observe::actor_facts& facts) override { connection_.describe_load(facts); }
   void inject_failure() {
     connection_.handle([] { throw injected_failure(); });
   }

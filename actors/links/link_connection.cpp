@@ -161,6 +161,7 @@ void link_connection::limit_subscriptions(int64_t most) {
 void link_connection::attach(const link_role& role, const filter_maker& filter) {
   if (closing_ || drain_) return;
   is_admitted_ = is_attaching_ = true;
+  account_ = role.account;
   gauges_->round_trip = protocol_->round_trip();
   feed_.attach(*env_, role, limits(), filter, caf::actor_cast<output_handle>(&actor_), *this);
 }
@@ -239,6 +240,7 @@ void link_connection::count_input(const observe::link_traffic& before) {
   if (traffic_.in_msgs == before.in_msgs) return;
   active_ = home_.now();
   observe::reactor_counters& counters = env_->counters(home_.index());
+  load_.count_messages(traffic_.in_msgs - before.in_msgs, home_.now());
   counters.in_msgs.add(traffic_.in_msgs - before.in_msgs);
   counters.in_bytes.add(traffic_.in_bytes - before.in_bytes);
 }
@@ -288,6 +290,7 @@ void link_connection::queue(const output_facts& facts, outbox& bytes) {
   if (bytes.empty()) return;
   if (is_traced()) trace(trace_out, text_of(bytes));
   traffic_.out_msgs += facts.msgs;
+  load_.count_messages(facts.msgs, home_.now());
   traffic_.out_bytes += facts.payload_bytes;
   env_->counters(home_.index()).out_msgs.add(facts.msgs);
   env_->counters(home_.index()).out_bytes.add(facts.payload_bytes);
@@ -468,6 +471,15 @@ void link_connection::release() {
   feed_.clear();
   supervisor_ = nullptr;
   env_ = nullptr;
+}
+
+void link_connection::describe_load(observe::actor_facts& facts) const {
+  facts.kind = "link";
+  facts.name = protocol_->label();
+  facts.account = account_;
+  facts.is_provisional = !is_admitted_;
+  facts.queued_msgs = mailbox_depth(actor_);
+  facts.queued_bytes = static_cast<uint64_t>(std::max<int64_t>(gauges_->backlog, 0));
 }
 
 link_status_ptr link_connection::status() const {

@@ -123,6 +123,7 @@ public:
   template <class Step>
   void handle(Step&& step) {
     if (is_over_) return;
+    const busy_scope busy(load_);
     try {
       step();
       if (!is_over_) settle();
@@ -136,6 +137,7 @@ public:
   void on_supervisor_ready() { unconfirmed_events_ = 0; }
   void drain(const close_link& order);
   link_status_ptr status() const;
+  void describe_load(observe::actor_facts& facts) const;
   /// Closes the socket at once, tells the supervisor, and ends the actor.
   void finish(closed_reason why);
   /// At the actor's exit.
@@ -170,6 +172,8 @@ private:
   void on_timer(nanos now);
 
   caf::scheduled_actor& actor_;
+  busy_actor& load_ = dynamic_cast<busy_actor&>(actor_);
+  std::string account_; // empty if it carries several
   reactor& home_;
   link_protocol* protocol_ = nullptr;
   link_environment_ptr env_;

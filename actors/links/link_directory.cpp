@@ -216,8 +216,15 @@ bool link_directory::on_interest(server_link& link, const peer_op& change) {
 }
 
 void link_directory::on_message(server_link& link, const peer_op& message) {
-  if (locate(link, message.account, false))
-    return link.entry_->shard->deliver(*link.entry_->sender, link, message);
+  if (locate(link, message.account, false)) {
+    link_shard& shard = *link.entry_->shard;
+    if (busy_scope::pass_to(shard)) [[unlikely]] {
+      shard.home().release_later(&shard);
+      shard.intrusive_ptr_add_ref_impl();
+    }
+    shard.count_messages(1, shard.home().now());
+    return shard.deliver(*link.entry_->sender, link, message);
+  }
   log::debug("Unknown account {} for routed message on subject: {}", go_quote(message.account),
              go_quote(message.subject));
 }

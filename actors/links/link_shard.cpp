@@ -255,6 +255,7 @@ void link_shard::share_interest() {
 // -- messages from this server --------------------------------------------------------------------
 
 void link_shard::take_batch(const routing::delivery_batch& batch) {
+  count_messages(batch.messages(), home().now());
   batch.for_each([this](auto&& decoded, const routing::remote_delivery& how) {
     routing::message& m = decoded;
     passage p{m};
@@ -547,6 +548,7 @@ void link_shard::publish_later() {
 void link_shard::at_turn_end() {
   const caf::strong_actor_ptr until_done = std::exchange(until_published_, nullptr);
   if (!account_) return;
+  const busy_scope busy(*this);
   follow_standby();
   send_parked_pulls();
   send_imported();

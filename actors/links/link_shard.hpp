@@ -31,6 +31,11 @@ public:
   const char* name() const override { return "links"; }
   std::string fault_label() const { return account_ ? account_name() : ""; }
   const std::string& account_name() const { return account_->name(); }
+  void describe_load(observe::actor_facts& facts) override {
+    pinned::describe_load(facts);
+    facts.kind = "link shard";
+    if (account_) facts.name = facts.account = account_name();
+  }
 
   /// Takes its place among the shards, and asks what they want. `on_informed` is called once: when
   /// all have answered, or in `close`.

@@ -39,6 +39,7 @@ public:
   std::vector<observe::jetstream_peer> jetstream_peers() override;
   std::vector<std::string> second_jetstreams() override;
   observe::migration_progress migration() override;
+  observe::busy_snapshot busy() override { return node_.busy(); }
   bool is_removed_from_jetstream() override;
   /// When these options take effect. Any thread.
   void note_certificates(const config::server_options& options);

@@ -181,8 +181,10 @@ int run_status(const operator_command& command) {
 
 result<http::top_sample> take_top_sample(const operator_command& command) {
   const std::chrono::duration<double> now = std::chrono::steady_clock::now().time_since_epoch();
-  auto status = fetch_page(command, "/statusz?peers=1");
+  auto status = fetch_page(command, command.actors ? "/statusz?busy=1" : "/statusz?peers=1");
   if (!status) return status.error();
+  if (command.actors)
+    return http::top_sample{*status, "{}", now.count(), static_cast<size_t>(command.limit)};
   auto clients = fetch_page(
       command, fmt::format("/connz?auth=1&sort={}&limit={}", command.sort, command.limit));
   if (!clients) return clients.error();

@@ -33,6 +33,7 @@ void account_agent::subscribe(std::string_view filter, std::string_view queue) {
 bool account_agent::deliver(routing::subscription& sub, const routing::message& m) {
   if (m.trace && m.trace->only()) return false;
   ++sub.delivered;
+  count_messages(1, home().now());
   return take(m);
 }
 
@@ -62,6 +63,7 @@ void account_agent::schedule() {
 void account_agent::at_turn_end() {
   const caf::strong_actor_ptr alive = std::exchange(until_worked_, nullptr);
   if (has_ended_) return;
+  const busy_scope busy(*this);
   try {
     is_working_ = true;
     const nanos due = work();

@@ -36,6 +36,10 @@ public:
 
   std::string fault_label() const { return has_ended_ ? "" : account_->name(); }
   void inject_failure() { on_failure(injected_failure()); }
+  void describe_load(observe::actor_facts& facts) override {
+    pinned::describe_load(facts);
+    if (!has_ended_) facts.name = facts.account = account_->name();
+  }
 
 protected:
   /// Within a match.

@@ -11,6 +11,7 @@
 
 #include "actors/auth/key_port.hpp"
 #include "actors/node/reload_actor.hpp"
+#include "actors/observe/busy_snapshot.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/observe/gateway_snapshot.hpp"
 #include "actors/observe/jetstream_snapshot.hpp"
@@ -102,6 +103,8 @@ public:
   unsigned active_drivers() const;
   /// Any thread; see `reactor::longest_turn`.
   std::chrono::nanoseconds longest_turn(unsigned reactor) const;
+  /// Any thread. Asks no reactor.
+  observe::busy_snapshot busy() const;
 
   /// For monitoring; any thread but a reactor's; each blocks at most some seconds.
   result<connections_report> connections(const connections_query& q);

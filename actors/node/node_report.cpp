@@ -102,6 +102,13 @@ std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {
   return p_->drivers->at(static_cast<reactor_index>(reactor)).longest_turn();
 }
 
+observe::busy_snapshot node::busy() const {
+  observe::busy_snapshot out;
+  for (unsigned i = 0; i < reactors(); ++i)
+    p_->drivers->at(static_cast<reactor_index>(i)).sampler().report(out);
+  return out;
+}
+
 std::vector<observe::queue_snapshot> node::queues() const {
   std::vector<observe::queue_snapshot> all;
   const auto add = [&](const char* name) { all.push_back({name, 0, 0}); };

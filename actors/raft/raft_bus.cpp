@@ -55,6 +55,8 @@ void raft_bus::wake() {
 
 void raft_bus::at_turn_end() {
   const caf::strong_actor_ptr alive = std::exchange(until_turn_end_, nullptr);
+  const busy_scope busy(load_);
+  load_.count_messages(waiting_.size(), home_.now());
   const std::string copied = std::exchange(copied_, {});
   for (const waiting_payload& one : std::exchange(waiting_, {})) {
     const char* const base = one.block ? one.block->data() : copied.data();

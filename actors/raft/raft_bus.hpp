@@ -35,9 +35,9 @@ protected:
 class raft_bus final : private routing::subscriber, private turn_hook {
 public:
   /// `actor` owns the bus and the listener.
-  raft_bus(caf::abstract_actor& actor, bus_listener& listener, reactor& home,
-           network_state& network)
-      : actor_(actor), listener_(listener), home_(home), network_(network) {}
+  template <class Actor>
+  raft_bus(Actor& actor, bus_listener& listener, reactor& home, network_state& network)
+      : actor_(actor), load_(actor), listener_(listener), home_(home), network_(network) {}
 
   routing::shard_actor& shard() const {
     return network_.setup.system_account->shard(home_.index());
@@ -80,6 +80,7 @@ private:
   void fail(const char* what);
 
   caf::abstract_actor& actor_;
+  busy_actor& load_;
   bus_listener& listener_;
   reactor& home_;
   network_state& network_;

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "actors/reactor/fault_targets.hpp"
+#include "actors/reactor/mailbox_depth.hpp"
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe {
@@ -31,7 +32,7 @@ inline caf::error error_of(const std::exception_ptr& failure) {
 
 /// `Base` is event_based_actor or a typed_event_based_actor. Construct through `spawn_pinned`.
 template <class Base>
-class pinned : public Base {
+class pinned : public Base, public busy_actor {
 public:
   using super = Base;
 
@@ -52,6 +53,15 @@ public:
     super::launch(&home_, lazy, hide);
   }
   caf::resumable::subtype_t subtype() const override { return caf::resumable::io_actor; }
+  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override {
+    const busy_scope busy(*this);
+    return super::resume(unit, max_messages);
+  }
+  void describe_load(observe::actor_facts& facts) override {
+    facts.kind = this->name();
+    if (facts.name.empty()) facts.name = facts.kind;
+    facts.queued_msgs = mailbox_depth(*this);
+  }
 
   reactor& home() const { return home_; }
 

@@ -235,6 +235,7 @@ bool reactor::poll(int timeout_ms, std::atomic<bool>* asleep) {
   const int n = sockets_.wait(events, events_per_poll, timeout_ms);
   if (asleep) asleep->store(false, std::memory_order_relaxed);
   now_ = steady_now();
+  sampler_.begin_turn(now_);
   for (int i = 0; i < n; ++i) hear(events[i]);
   return n > 0;
 }
@@ -246,6 +247,7 @@ bool reactor::turn(int timeout_ms, std::atomic<bool>* asleep) {
 bool reactor::turn_shared(std::span<const epoll_event> events, bool own_set_ready) {
   return turn_with([&](bool) {
     now_ = steady_now();
+    sampler_.begin_turn(now_);
     for (const epoll_event& event : events) {
       const auto [owner, direct] = socket_set::describe(event);
       if (direct && owner == index_) hear(event);
@@ -259,7 +261,10 @@ template <class Sockets>
 bool reactor::turn_with(Sockets&& sockets) {
   bool worked = has_work();
   nanos began = worked ? now_ = steady_now() : nanos::zero();
-  if (worked) run_jobs();
+  if (worked) {
+    sampler_.begin_turn(now_);
+    run_jobs();
+  }
   worked |= sockets(worked);
   if (began == nanos::zero()) began = now_;
   contained("timer", [&] { worked |= timers_.advance(now_) > 0; });
@@ -279,10 +284,11 @@ void reactor::finish_turn(nanos began, bool worked) {
   retire();
   if (!trim_timer_.armed() && holds_spare_memory()) timers_.arm(trim_timer_, now_ + trim_every);
   ++turn_number_;
-  if (!worked) return;
+  if (!worked) return sampler_.end_turn({}, now_);
   const nanos ended = steady_now();
   busy_ += ended - began;
   turns_.add(ended - began, ended);
+  sampler_.end_turn(ended - began, ended);
 }
 
 nanos reactor::longest_turn() const { return turns_.longest(steady_now()); }

@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "actors/reactor/buffer.hpp"
+#include "actors/reactor/busy_sampler.hpp"
 #include "actors/reactor/heap_return.hpp"
 #include "actors/reactor/inbox.hpp"
 #include "actors/reactor/read_width.hpp"
@@ -86,6 +87,7 @@ public:
   uint64_t turn_number() const { return turn_number_; }
   /// Any thread: the longest turn that ended within `recent_peak::window`.
   nanos longest_turn() const;
+  const busy_sampler& sampler() const { return sampler_; }
   timer_wheel& timers() { return timers_; }
   buffer_pool& buffers() { return buffers_; }
 
@@ -243,6 +245,7 @@ private:
   std::vector<turn_hook*> spare_publish_, spare_flush_;
   std::vector<caf::resumable*> retired_, spare_retired_;
   bool is_flushing_early_ = false;
+  busy_sampler sampler_;
 };
 
 /// The clock of the reactors: steady, in nanoseconds.

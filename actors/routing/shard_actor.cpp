@@ -473,6 +473,7 @@ void shard_actor::at_turn_end() {
 void shard_actor::publish_gathered() {
   const caf::strong_actor_ptr until_done = std::move(until_published_);
   until_published_ = nullptr;
+  const busy_scope busy(*this);
   if (!expired_.empty()) remove_expired();
   if (!peers_) return;  // the introduction is on its way; what waits here goes then
   if (sender_) sender_->at_turn_end();
@@ -513,6 +514,7 @@ void shard_actor::send_batch(reactor_index target) {
 
 /// A message that cannot be delivered is left out: the shard, and what else came, stay.
 void shard_actor::take_batch(delivery_batch& batch) {
+  count_messages(batch.messages(), home().now());
   const nanos began = steady_now();
   batch.for_each([this](const message& m, const remote_delivery& how) __attribute__((always_inline)) {
     try {

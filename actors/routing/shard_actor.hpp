@@ -91,6 +91,10 @@ public:
   std::string fault_label() const { return label(); }
   /// The interest of the next reactor fails; without one, the shard does.
   void inject_failure();
+  void describe_load(observe::actor_facts& facts) override {
+    pinned::describe_load(facts);
+    facts.name = facts.account = account_->name;
+  }
 
   /// Before anybody else knows it: the account's shards on all reactors.
   void introduce(shard_peers_ptr peers) { peers_ = std::move(peers); }

@@ -31,7 +31,7 @@ struct subscription {
   uint64_t max = 0;
 
   /// The holder's name for it, as sent. Text up to 15 bytes is stored inline.
-  std::string_view sid() const {
+  [[gnu::always_inline]] std::string_view sid() const {
     if (sid_bytes_ <= inline_sid_bytes) return {sid_text_, sid_bytes_};
     return {long_sid() + sizeof(uint32_t), long_sid_bytes()};
   }

@@ -27,6 +27,7 @@ public:
   void inject_failure() {
     client_.contained([] { throw injected_failure(); });
   }
+  void describe_load(observe::actor_facts& facts) override { client_.report.describe_load(facts); }
   hub_client& client() { return client_; }
 
   // subscriber
@@ -50,7 +51,7 @@ protected:
 
 private:
   // client_protocol
-  client_handle::base& actor() override { return *this; }
+  pinned<client_handle::base>& actor() override { return *this; }
   void send_greeting() override;
   void send_refusal(std::string_view err) override;
   void begin(nanos now) override { core_.greet(now); }

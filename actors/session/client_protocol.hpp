@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "actors/reactor/pinned_actor.hpp"
 #include "actors/session/session_messages.hpp"
 #include "actors/session/session_terms.hpp"
 #include "actors/session/sid_table.hpp"
@@ -16,7 +17,7 @@ namespace troupe {
 
 class client_protocol {
 public:
-  virtual client_handle::base& actor() = 0;
+  virtual pinned<client_handle::base>& actor() = 0;
 
   // -- opening
 

@@ -142,6 +142,7 @@ std::string client_report::identity(const connect_options& who) const {
 
 void client_report::count_input(uint64_t msgs, uint64_t bytes) {
   client_.hub().counters().client_msgs_in(msgs, bytes);
+  client_.protocol().actor().count_messages(msgs, client_.home().now());
   observe::account_traffic& traffic = client_.access.shard().traffic();
   traffic.in_msgs.add(msgs);
   traffic.in_bytes.add(bytes);
@@ -152,6 +153,7 @@ bool client_report::count_output() {
   const uint64_t msgs = out_msgs_ - std::exchange(counted_out_msgs_, out_msgs_);
   const uint64_t bytes = out_bytes_ - std::exchange(counted_out_bytes_, out_bytes_);
   client_.hub().counters().client_msgs_out(msgs, bytes);
+  client_.protocol().actor().count_messages(msgs, client_.home().now());
   observe::account_traffic& traffic = client_.access.shard().traffic();
   traffic.out_msgs.add(msgs);
   traffic.out_bytes.add(bytes);
@@ -280,6 +282,14 @@ void client_report::trace(std::string_view line) const {
 }
 
 // -- monitoring
+
+void client_report::describe_load(observe::actor_facts& facts) const {
+  facts.kind = "connection";
+  facts.is_provisional = !client_.protocol().connect_received() || client_.login.waits();
+  facts.name = client_.is_opening() ? address() : label(); // a worker may have its stages
+  facts.account = client_.access.account().name();
+  facts.queued_bytes = static_cast<uint64_t>(client_.pacing.backlog());
+}
 
 observe::connection_snapshot client_report::snapshot(bool with_subs) const {
   const session_figures figures = client_.protocol().figures();

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/observe/busy_snapshot.hpp"
 #include "actors/observe/log_fields.hpp"
 #include "actors/routing/message.hpp"
 #include "actors/session/session_messages.hpp"
@@ -59,6 +60,7 @@ public:
   }
   /// Adds the deliveries since the last call to the node's counters. False: there were none.
   bool count_output();
+  void describe_load(observe::actor_facts& facts) const;
 
   // -- the log
 

@@ -237,6 +237,7 @@ void hub_client::link_opened(reactor_index target) {
 }
 
 void hub_client::on_io(uint32_t events) {
+  const busy_scope busy(protocol_.actor());
   contained([&] { handle_io(events); });
 }
 
@@ -406,6 +407,7 @@ void hub_client::protocol_timer_fired(void* self, nanos now) {
 }
 
 void hub_client::on_protocol_timer(nanos now) {
+  const busy_scope busy(protocol_.actor());
   if (!is_open()) return;
   if (protocol_.deadline() <= now) protocol_.on_deadline(now, pacing.take_excuse());
   if (is_open()) arm_protocol_timer();
@@ -425,6 +427,7 @@ void hub_client::flow_timer_fired(void* self, nanos now) {
 }
 
 void hub_client::on_flow_timer(nanos now) {
+  const busy_scope busy(protocol_.actor());
   if (state_ == state::lingering) return teardown();
   if (is_opening()) {
     opening_->timed_out(now);
@@ -445,6 +448,7 @@ void hub_client::on_flow_timer(nanos now) {
 // -- the end
 
 void hub_client::at_turn_end() {
+  const busy_scope busy(protocol_.actor());
   if (state_ == state::closing) return end_turn();
   contained([this] { end_turn(); });
 }

@@ -1,4 +1,5 @@
 #include "http/endpoints/metrics.hpp"
+#include "http/endpoints/actorz.hpp"
 #include "http/endpoints/mqttz.hpp"
 
 #include "config/version.hpp"
@@ -278,6 +279,7 @@ std::string render_metrics(const metrics_view& view, rising_sums& sums, metrics_
   write_reloads(w, view.reloads);
   write_status_metrics(w, view.status);
   write_per_reactor(w, view);
+  write_busy_metrics(w, view.busy);
   reactor_snapshot sum;
   for (auto& reactor : view.reactors)
     sum += reactor;

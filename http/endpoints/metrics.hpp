@@ -35,6 +35,7 @@ struct metrics_view {
   const observe::actor_snapshot* actors = nullptr;
   std::optional<bool> healthy = {};
   std::vector<observe::mqtt_account> mqtt = {};
+  observe::busy_snapshot busy = {};
 };
 
 /// `sums` carries the counts of ended accounts and actors from scrape to scrape.

@@ -200,6 +200,30 @@ std::string connections_text(json_value before, json_value now, double seconds) 
   return text_table(rows);
 }
 
+std::string busy_text(json_value s, size_t limit) {
+  if (!s["busy"].exists()) return "\nThis server's release does not report its busiest actors.\n";
+  const auto share = [](json_value of) {
+    return fmt::format("{:.1f}%", 100 * of["share"].amount());
+  };
+  text_rows actors{{"CORE", "MSGS/S", "QUEUE", "ACCOUNT", "KIND", "NAME"}};
+  for (const json_value a : s.at("/busy/actors").items())
+    actors.push_back({share(a), whole_at(a, "/msgs_per_second"),
+                      a["queued_bytes"].amount() > 0 ? bytes_at(a, "/queued_bytes")
+                                                     : whole_at(a, "/queued_msgs"),
+                      printable_at(a, "/account"), printable_at(a, "/kind"),
+                      printable_at(a, "/name")});
+  text_rows accounts{{"CORE", "MSGS/S", "ACCOUNT"}};
+  for (const json_value a : s.at("/busy/accounts").items())
+    accounts.push_back({share(a), whole_at(a, "/msgs_per_second"), printable_at(a, "/account")});
+  for (text_rows* rows : {&actors, &accounts})
+    rows->resize(std::min(rows->size(), limit + 1));
+  std::string out = fmt::format("Reactors   {} of a core; longest turn {}", share(s["busy"]),
+                                printable_at(s, "/longest_turn"));
+  if (const json_value by = s["longest_turn_actor"]; by.exists())
+    out += fmt::format(", by {} {}", printable_at(by, "/kind"), printable_at(by, "/name"));
+  return out + '\n' + text_table(actors) + text_table(accounts);
+}
+
 troupe::error no_status_page() {
   return {errc::malformed, "the answer is not a monitoring page of Troupe"};
 }
@@ -231,7 +255,8 @@ result<status_report> report_top(const top_sample& before, const top_sample& now
              + fmt::format("Per second in {:.0f} messages, {}; out {:.0f} messages, {}\n",
                            rate("in_msgs"), format_bytes(rate("in_bytes")), rate("out_msgs"),
                            format_bytes(rate("out_bytes")))
-             + peers_text(s) + connections_text(old_clients, clients, seconds);
+             + (now.actors > 0 ? busy_text(s, now.actors)
+                               : peers_text(s) + connections_text(old_clients, clients, seconds));
   json_writer w(out.json);
   w.begin_object();
   w.key("rates");

@@ -23,6 +23,7 @@ result<status_report> report_status(std::string_view statusz);
 struct top_sample {
   std::string statusz, connz;
   double seconds = 0; // on any steady clock
+  size_t actors = 0;  // if not 0: so many of the busiest actors stand in place of the connections
 };
 
 /// One screen, with the rates between two samples.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/version.hpp"
+#include "http/endpoints/actorz.hpp"
 #include "http/render.hpp"
 #include "http/status/dashboard_address.hpp"
 #include "http/status/migration_status.hpp"
@@ -118,6 +119,9 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   w.member("cpu", view.usage.cpu_percent);
   w.member("cores", view.node.cores);
   w.member("longest_turn", format_span(view.totals.longest_turn));
+  const auto slowest =
+      std::ranges::max_element(view.busy.reactors, {}, [](auto& r) { return r.longest.took; });
+  if (slowest != view.busy.reactors.end()) write_turn_actor(w, slowest->longest);
   w.member("descriptors", evidence.process.descriptors);
   w.member("max_descriptors", evidence.process.descriptors_max);
   if (!evidence.cluster_name.empty()) {
@@ -258,8 +262,10 @@ void write_peer_figures(json_writer& w, std::string_view answer) {
 
 result<statusz_options> parse_statusz(const query& params) {
   statusz_options out;
-  const auto read = read_flags<statusz_options>(
-      params, out, {{"links", &statusz_options::links}, {"peers", &statusz_options::peers}});
+  const auto read = read_flags<statusz_options>(params, out,
+                                                {{"links", &statusz_options::links},
+                                                 {"peers", &statusz_options::peers},
+                                                 {"busy", &statusz_options::busy}});
   if (!read) return read.error();
   return out;
 }
@@ -269,6 +275,7 @@ std::string render_statusz(const statusz_options& options, const statusz_view& v
     write_status_identity(w, view);
     write_problems(w, view.status, view.now);
     write_status_figures(w, view);
+    if (options.busy) write_busy(w, view.busy);
     write_migration_status(w, view.status.evidence, view.peer_answers);
     if (options.links) write_status_links(w, view);
     if (options.peers) write_status_peers(w, view);

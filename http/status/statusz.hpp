@@ -19,6 +19,7 @@ inline constexpr size_t problems_listed_of_kind = 10;
 struct statusz_options {
   bool links = false;
   bool peers = false; // figures of the other servers of the cluster
+  bool busy = false;  // the busiest actors and accounts
 };
 result<statusz_options> parse_statusz(const query& params);
 
@@ -30,6 +31,7 @@ struct statusz_view {
   observe::jetstream_snapshot_ptr jetstream;
   std::map<std::string, std::string> peer_answers; // by server id
   observe::wall_time now;
+  observe::busy_snapshot busy = {};
 };
 std::string render_statusz(const statusz_options& options, const statusz_view& view);
 

@@ -19,7 +19,7 @@ import { codeOf, send, textOf } from "./session.js";
  *   compatible_version: string, now: string, start: string, uptime: string, host: string, port: number,
  *   auth_required: boolean, tls: boolean, lame_duck: boolean, system_account: string, cores: number,
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
- *   peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string,
+ *   peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string, longest_turn_actor?: ActorName,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
  *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string,
  *   cluster?: {meta_leader?: string, servers: number, servers_down: number}, releases?: Releases}}} Status
@@ -62,7 +62,10 @@ import { codeOf, send, textOf } from "./session.js";
  * @typedef {{messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string, consumer_count: number,
  *   num_subjects?: number, lost?: {msgs?: number[]}}} StreamState
  * @typedef {{name: string, kind: string, state: string, mailbox_depth: number, restarts: number, last_error?: string,
- *   reactor?: number, longest_turn?: string, uptime: string, children?: Actor[]}} Actor
+ *   reactor?: number, longest_turn?: string, longest_turn_actor?: ActorName, uptime: string, children?: Actor[]}} Actor
+ * @typedef {{kind: string, name: string, account?: string}} ActorName
+ * @typedef {{account?: string, share: number, msgs_per_second: number}} BusyAccount
+ * @typedef {ActorName & BusyAccount & {queued_msgs: number, queued_bytes: number}} BusyActor
  * @typedef {{client_id: string, user?: string, connected: boolean, subscriptions: number, queued: number, in_flight: number,
  *   left?: string, expires?: string}} Session
  * @typedef {{connections: number, store_state?: string, reason?: string, retained_in_memory?: number, sessions: Session[],
@@ -117,8 +120,8 @@ export const accounts = async () => ((await get("accstatz", { unused: 1 })).acco
 /** Nothing if it has neither clients nor a store. @param {string | undefined} acc @returns {Promise<Mqtt | undefined>} */
 export const mqtt = async (acc) => (await get("mqttz", { acc })).accounts.find((/** @type {Mqtt} */ a) => a.store ?? a.store_state);
 
-/** @returns {Promise<Actor>} */
-export const actors = async () => (await get("actorz")).root;
+/** @returns {Promise<{root: Actor, busy: {share: number, actors: BusyActor[], accounts: BusyAccount[]}}>} */
+export const actors = () => get("actorz");
 
 /** @param {Values} query @returns {Promise<{rows: Connection[], total: number}>} */
 export async function connections(query) {

@@ -1,6 +1,6 @@
 // The columns of each kind of thing, with the links to its details.
 import { assetOf, isFollower, isUnserved, leaderOf, originsOf } from "./api.js";
-import { bytes, count, duration, moment, percent, span, whole } from "./format.js";
+import { bytes, count, duration, moment, percent, span, takenBy, whole } from "./format.js";
 import { sum } from "./rates.js";
 
 /**
@@ -235,13 +235,28 @@ export const members = [
   { title: "Highest level", value: (m) => m.level ?? "unknown" },
 ];
 
+/** @type {Column<import("./api.js").BusyAccount>[]} */
+export const busyAccounts = [
+  { title: "Account", value: (a) => a.account, to: (a) => ["account", { acc: a.account }] },
+  { title: "Share of a core", value: (a) => 100 * a.share, format: percent, hot: (a) => a.share > 0.8 },
+  { title: "Messages/s", value: (a) => a.msgs_per_second, format: count },
+];
+
+/** @type {Column<import("./api.js").BusyActor>[]} */
+export const busyActors = [
+  { title: "Name", value: (a) => a.name, wrap: true },
+  { title: "Kind", minor: true, value: (a) => a.kind },
+  ...busyAccounts,
+  { title: "Queue", value: (a) => (a.queued_bytes > 0 ? bytes(a.queued_bytes) : a.queued_msgs), format: whole },
+];
+
 /** @type {Column<import("./tree.js").Branch>[]} */
 export const actors = [
   { title: "Name", value: (a) => a.label, tree: true, to: (a) => a.toggle !== undefined && ["actors", a.toggle] },
   { title: "Kind", minor: true, value: (a) => a.kind },
   { title: "State", value: (a) => a.state, hot: (a) => a.state === "failed" },
   { title: "Reactor", value: (a) => a.reactor },
-  { title: "Longest turn", value: (a) => duration(a.longest_turn) },
+  { title: "Longest turn", value: (a) => a.longest_turn && duration(a.longest_turn) + takenBy(a.longest_turn_actor), wrap: true },
   { title: "Mailbox", value: (a) => a.mailbox_depth, format: whole, hot: (a) => a.mailbox_depth > 1000 },
   { title: "Restarts", value: (a) => a.restarts, format: whole, hot: (a) => a.restarts },
   { title: "Last error", value: (a) => a.last_error, wrap: true },

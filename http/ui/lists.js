@@ -3,7 +3,7 @@ import * as api from "./api.js";
 import * as columns from "./columns.js";
 import { el, heading, note } from "./dom.js";
 import { drawing } from "./drawing.js";
-import { bytes, counted, span, whole } from "./format.js";
+import { bytes, counted, percent, span, whole } from "./format.js";
 import { banner } from "./problems.js";
 import { ratesOf } from "./rates.js";
 import { listing, offsetOf, pageSize, pager, systemLast, table } from "./table.js";
@@ -138,8 +138,11 @@ export async function links(place) {
 
 /** @type {Load} */
 export async function actors(place) {
-  const root = await api.actors();
+  const { root, busy } = await api.actors();
   const all = flattened(root);
   const rows = place.params.q || place.params.sort ? all.map((a) => ({ ...a, label: a.name })) : treeRows(root, place.params);
-  return { nodes: listing(columns.actors, rows, place), pauseMs: 5 * all.length };
+  const busiest = place.params.q ? [] : [heading("Busiest actors"), table(columns.busyActors, busy.actors.slice(0, 10)),
+    note(`The reactors took ${percent(100 * busy.share)} of a core in the last 5 s.`),
+    heading("Busiest accounts"), table(columns.busyAccounts, busy.accounts.slice(0, 5)), heading("Supervision")];
+  return { nodes: [...busiest, ...listing(columns.actors, rows, place)], pauseMs: 5 * all.length };
 }

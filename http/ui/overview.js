@@ -2,7 +2,7 @@
 import { chartSection } from "./chart.js";
 import * as columns from "./columns.js";
 import { copyable, el, facts, note } from "./dom.js";
-import { bytes, count, duration, moment, percent, whole } from "./format.js";
+import { bytes, count, duration, moment, percent, whole, takenBy } from "./format.js";
 import { fillGaps, samples } from "./history.js";
 import { connections } from "./lists.js";
 import { allProblems } from "./problems.js";
@@ -101,7 +101,7 @@ const summary = ({ view, status, params }) => [
   facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],
     ["Started", `${moment(status.start)} (${status.uptime})`],
     ["Descriptors", `${whole(status.descriptors)} of ${whole(status.max_descriptors)}`], ["Sync to disk", syncs(status.jetstream)],
-    ["Longest turn", `${duration(status.longest_turn)} of any reactor in the last 30 s`]]),
+    ["Longest turn", `${duration(status.longest_turn)} of any reactor in the last 30 s${takenBy(status.longest_turn_actor)}`]]),
 ];
 
 /** With more, a list at each refresh would cost the server too much: they have their own view. */

@@ -34,7 +34,7 @@ consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* too
     : pinned(cfg), tools_(*tools), core_(core), id_(id),
       subscriptions_(
           tools->bus, [this](const routing::message& m) { take_contained(m); },
-          tools->bus.consumer_queue()),
+          tools->bus.consumer_queue(), this),
       alarm_(home(), [this] { wake(); }) {}
 
 consumer_actor::behavior_type consumer_actor::make_behavior() {
@@ -132,6 +132,14 @@ std::string consumer_actor::fault_label() const {
          + core_->name();
 }
 
+void consumer_actor::describe_load(observe::actor_facts& facts) {
+  pinned::describe_load(facts);
+  if (core_ == nullptr) return;
+  facts.name = tools_.settings.stream + " > " + core_->name();
+  facts.account = tools_.bus.account_name();
+  facts.queued_msgs += core_->backlog();
+}
+
 void consumer_actor::fail(std::exception_ptr why) {
   failure_ = std::move(why);
   wake();
@@ -225,6 +233,7 @@ bool consumer_actor::take_ack(std::string_view subject, std::string_view reply,
 }
 
 delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
+  const busy_scope busy(*this);
   if (failure_) std::rethrow_exception(failure_);
   workers_.on_time(home().now());
   const auto take = [&](const waiting_acks::ack& one) {
@@ -256,6 +265,7 @@ bool consumer_actor::send(const delivery& what) {
   const auto bytes = static_cast<std::int64_t>(what.to.size() + what.reply.size()
                                                + what.headers.size() + what.body.size());
   const haste hurry = workers_.on_delivery(to, bytes, home().now());
+  count_messages(1, home().now());
   return tools_.bus.deliver(what, producer_id(to.number), hurry, *this);
 }
 

@@ -53,6 +53,7 @@ public:
 
   const char* name() const override { return "consumer"; }
   std::string fault_label() const;
+  void describe_load(observe::actor_facts& facts) override;
   void inject_failure() { fail(std::make_exception_ptr(injected_failure())); }
   consumer_core& core() const { return *core_; }
 

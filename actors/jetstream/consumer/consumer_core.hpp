@@ -75,6 +75,8 @@ public:
   const message_cursor& cursor() const { return cursor_; }
   /// No message waits for a delivery or an ack.
   bool is_idle() const { return undelivered() == 0 && ledger_.pending().size() == 0; }
+  /// Returns the number of messages that wait for their delivery or their ack.
+  std::uint64_t backlog() const { return undelivered() + ledger_.pending().size(); }
   bool has_ignored_options() const { return has_ignored_options_; }
   bool sends_dead_letters() const { return letters_ != nullptr; }
   /// These two are null without their options.

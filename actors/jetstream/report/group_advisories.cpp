@@ -53,7 +53,8 @@ void group_advisories::send(const replica_parts& stream, const group_view& group
   const std::int64_t time = cluster_time();
   for (const routing::account_ptr& in : {setup.account, group.tools.board->system_account()}) {
     if (!in) continue;
-    stream_bus bus(*in, stream.turns, stream.bus.id()); // the stream's own may hold its output
+    // The stream's own bus may hold its output.
+    stream_bus bus(stream.bus.stream(), *in, stream.turns, stream.bus.id());
     if (!bus.has_interest(subject)) continue;
     if (id.empty()) id = nuid{}.next();
     const std::string type = std::string(consumer.empty() ? "stream_" : "consumer_")

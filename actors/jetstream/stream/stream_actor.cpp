@@ -23,7 +23,7 @@ void send_outcome(const caf::actor_addr& to, file_outcome outcome) {
 stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_files files)
     : pinned(cfg), setup_(std::move(setup)), turns_(home(), ctrl(), setup_, [this] { work(); }),
       alarm_(home(), [this] { turns_.soon(); }),
-      bus_(*setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)},
+      bus_(*this, *setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)},
            setup_.group ? stream_queue(value(setup_.group->id)) : std::string(),
            setup_.tools->max_payload),
       life_({setup_.tools->most_waiting_messages, setup_.tools->most_waiting_bytes},
@@ -280,6 +280,7 @@ void stream_actor::check_snapshots() {
 
 void stream_actor::work() {
   if (life_.is_ending() || !commits_) return;
+  const busy_scope busy(*this);
   try {
     service_.check();
     check_clock();
@@ -324,6 +325,13 @@ void stream_actor::fail(const std::exception_ptr& why) {
 
 std::string stream_actor::fault_label() const {
   return role_ && !finishing_ ? setup_.account->name() + " > " + setup_.config.name : "";
+}
+
+void stream_actor::describe_load(observe::actor_facts& facts) {
+  pinned::describe_load(facts);
+  facts.name = setup_.config.name;
+  facts.account = setup_.account->name();
+  facts.queued_msgs += service_.uncommitted_messages();
 }
 
 void stream_actor::check_clock() {

@@ -49,6 +49,7 @@ public:
 
   const char* name() const override { return "stream"; }
   std::string fault_label() const;
+  void describe_load(observe::actor_facts& facts) override;
   void inject_failure() { fail(std::make_exception_ptr(injected_failure())); }
 
   /// Subscribes, or joins its group. On its reactor, or before anybody drives that.

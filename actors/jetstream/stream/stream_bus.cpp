@@ -169,6 +169,8 @@ bool bus_subscriptions::deliver(routing::subscription& sub, const routing::messa
     if (m.trace->only()) return true; // or the publisher would get "no responders"
   }
   ++sub.delivered;
+  const busy_scope busy(actor_);
+  actor_.count_messages(1, bus_.now());
   if (m.by_import && claimed_origin(m.headers())) [[unlikely]] {
     routing::message marked = m;
     const std::string payload =

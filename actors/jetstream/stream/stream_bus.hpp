@@ -22,9 +22,9 @@ namespace troupe::jetstream {
 class stream_bus final : public stream_port {
 public:
   /// `queue`: the group in which the stream subscribes; may be empty.
-  stream_bus(routing::account& account, stream_turns& turns, client_id id, std::string queue = {},
-             std::int64_t max_payload = -1)
-      : account_(account), turns_(turns), id_(id), queue_(std::move(queue)),
+  stream_bus(busy_actor& stream, routing::account& account, stream_turns& turns, client_id id,
+             std::string queue = {}, std::int64_t max_payload = -1)
+      : stream_(stream), account_(account), turns_(turns), id_(id), queue_(std::move(queue)),
         consumer_queue_(queue_.empty() ? std::string() : queue_ + ".c"), max_payload_(max_payload) {
   }
 
@@ -32,6 +32,8 @@ public:
   routing::shard_actor& shard() const { return account_.shard(reactor()); }
   reactor_index reactor() const { return turns_.home().index(); }
   client_id id() const { return id_; }
+  busy_actor& stream() const { return stream_; }
+  nanos now() const { return turns_.home().now(); }
   std::int64_t max_payload() const { return max_payload_; }
   std::string_view queue() const { return queue_; }
   /// Another group than the stream's, whose subjects may cover the acks and pulls of its consumers.
@@ -77,6 +79,7 @@ private:
   void send_notice(const held_message& what);
   bool send_delivery(const held_message& what, routing::producer* held_back);
 
+  busy_actor& stream_;
   routing::account& account_;
   stream_turns& turns_;
   client_id id_;
@@ -95,8 +98,11 @@ class bus_subscriptions final : private routing::subscriber {
 public:
   using handler = std::function<void(const routing::message&)>;
 
-  bus_subscriptions(stream_bus& bus, handler on_message, std::string_view queue = {})
-      : bus_(bus), on_message_(std::move(on_message)), queue_(queue), import_queue_(queue) {}
+  /// `actor` is charged for the handler's time. The default is the stream.
+  bus_subscriptions(stream_bus& bus, handler on_message, std::string_view queue = {},
+                    busy_actor* actor = nullptr)
+      : bus_(bus), actor_(actor != nullptr ? *actor : bus.stream()),
+        on_message_(std::move(on_message)), queue_(queue), import_queue_(queue) {}
   bus_subscriptions(const bus_subscriptions&) = delete;
   bus_subscriptions& operator=(const bus_subscriptions&) = delete;
 
@@ -133,6 +139,7 @@ private:
   void follow_imports(const std::string& filter, routing::subscription& sub);
 
   stream_bus& bus_;
+  busy_actor& actor_;
   handler on_message_, on_traced_;
   std::string_view queue_, import_queue_;
   bool is_private_ = false, follows_imports_ = true;

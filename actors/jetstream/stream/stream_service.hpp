@@ -68,6 +68,7 @@ public:
   /// nullptr unless it is loaded.
   consumer_set* consumers() { return consumers_ ? &*consumers_ : nullptr; }
   void change(const stream_config& config);
+  std::uint64_t uncommitted_messages() const { return waiting_messages_; }
   /// The stream ends: waiting clients hear why.
   void end_requests(bool is_deleted);
   std::vector<carried_pull> list_pulls();
