@@ -44,7 +44,7 @@ struct page_call {
 class router {
 public:
   /// `base_path` as configured: empty, "/x" or "x/". The pages must outlive the router.
-  /// With a runner, the pages that wait for other servers are `response::later`.
+  /// With a lane, the pages that wait for other servers are `response::later`.
   router(pages& from, std::string_view base_path, work_lane* lane = nullptr);
 
   response handle(std::string_view target, std::string_view accept = {});

@@ -9,9 +9,19 @@
 #include "actors/links/route_dialer.hpp"
 #include "actors/reactor/peer_verifier.hpp"
 #include "actors/reactor/tls_transport.hpp"
-#include "actors/reactor/weak_handle.hpp"
 
 namespace troupe::links {
+namespace {
+
+/// Ends the link with a job's error, as if the link itself had thrown.
+failure_handler fail_link(const caf::actor& link) {
+  return [link](const error& why) {
+    const caf::error reason = caf::make_error(caf::sec::runtime_error, why.context);
+    caf::anon_send(link, caf::exit_msg{link.address(), reason});
+  };
+}
+
+} // namespace
 
 void link_workers::run(work kind, lane_job job) {
   (kind == work::dial ? dials_ : kind == work::login ? logins_ : handshakes_).run(std::move(job));
@@ -45,8 +55,8 @@ void link_workers::run_step(const caf::actor& link, handshake_step step) {
     compute();
     caf::anon_send(link, handshake_stepped{});
   };
-  if (step.waits_for) step.waits_for->run(job, fail_owner(link.address()));
-  else run(work::handshake, {{}, job, fail_owner(link.address())});
+  if (step.waits_for) step.waits_for->run(job, fail_link(link));
+  else run(work::handshake, {{}, job, fail_link(link)});
 }
 
 login_verdict link_workers::check_login(const caf::actor& link, const login_rules& rules,
@@ -60,7 +70,7 @@ login_verdict link_workers::check_login(const caf::actor& link, const login_rule
   const auto job = [rules, who, link] {
     caf::anon_send(link, login_checked{may_be_route(rules, nullptr, who, nullptr)});
   };
-  run(work::login, {{}, job, fail_owner(link.address())});
+  run(work::login, {{}, job, fail_link(link)});
   return login_verdict::pending;
 }
 

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "actors/reactor/reactor.hpp"
+#include "protocol/exception_text.hpp"
+#include "protocol/rollback.hpp"
 
 namespace troupe::raft {
 namespace {
@@ -148,14 +150,22 @@ void log_writer::commit_here(const std::function<void()>& then) {
   ++callers_;
   lock.unlock();
   const std::lock_guard committing{commit_mutex_};
+  const rollback leave([&] { // also after an exception
+    lock.lock();
+    --callers_;
+    schedule(std::move(lock));
+  });
   commit_waiting();
   then();
-  lock.lock();
-  --callers_;
-  schedule(std::move(lock));
 }
 
 void log_writer::commit_waiting() {
+  // The next holder of `commit_mutex_` must not append the same writes again.
+  rollback fail([this] {
+    taken_ = {};
+    const std::lock_guard lock{mutex_};
+    if (!failure_) failure_ = error{errc::io_failed, "an exception"};
+  });
   {
     const std::lock_guard lock{mutex_};
     std::ranges::move(submitted_.writes, std::back_inserter(taken_.writes));
@@ -183,6 +193,7 @@ void log_writer::commit_waiting() {
   const auto count = static_cast<std::ptrdiff_t>(finished);
   taken_.writes.erase(taken_.writes.begin(), taken_.writes.begin() + count);
   taken_.callbacks.erase(taken_.callbacks.begin(), taken_.callbacks.begin() + count);
+  fail.keep();
   const std::lock_guard lock{mutex_};
   lacks_room_ = !taken_.writes.empty();
   if (!lacks_room_) busy_since_.reset();
@@ -199,7 +210,12 @@ result<void> log_writer::watched(const std::function<result<void>()>& work) {
   if (failure_) return *failure_;
   if (!busy_since_) busy_since_ = steady_now();
   lock.unlock();
-  auto how = work();
+  result<void> how;
+  try {
+    how = work();
+  } catch (...) {
+    how = error{errc::io_failed, exception_text(std::current_exception())};
+  }
   lock.lock();
   if (storage::is_no_space(how)) return how;
   if (!how && !failure_) failure_ = how.error();

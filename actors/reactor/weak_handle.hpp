@@ -2,12 +2,9 @@
 #pragma once
 
 #include <caf/actor_cast.hpp>
-#include <caf/sec.hpp>
 #include <caf/send.hpp>
 
 #include <utility>
-
-#include "protocol/result.hpp"
 
 namespace troupe {
 
@@ -22,12 +19,5 @@ struct weak_handle {
 
   caf::actor_addr address;
 };
-
-/// Returns a handler that ends the actor with a job's error, as if the actor itself had thrown.
-inline auto fail_owner(caf::actor_addr owner) {
-  return [send = weak_handle<caf::actor>{std::move(owner)}](const error& why) {
-    send(caf::exit_msg{send.address, caf::make_error(caf::sec::runtime_error, why.context)});
-  };
-}
 
 } // namespace troupe

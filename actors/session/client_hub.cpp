@@ -10,7 +10,6 @@
 #include <iterator>
 
 #include "actors/observe/logger.hpp"
-#include "actors/reactor/weak_handle.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/publish_sender.hpp"
 #include "actors/session/client_connection.hpp"
@@ -180,7 +179,7 @@ void client_hub::check_elsewhere(const auth_decision& deferred, client_handle cl
 void client_hub::step_elsewhere(handshake_step step, client_handle client) {
   const auto done = [client = std::move(client)](const result<void>& how) {
     if (how) caf::anon_send(client, step_done{});
-    else fail_owner(client.address())(how.error());
+    else caf::anon_send(client, close_one{{}, closed_reason::tls_handshake_failure});
   };
   const auto work_and_tell = [work = step.run, done] {
     work();

@@ -80,7 +80,7 @@ void running_job::obey_fault(const std::atomic<bool>& stopping) const {
 }
 
 error running_job::note_exception() const {
-  error why{errc::unavailable, exception_text(std::current_exception())};
+  error why{errc::unavailable, exception_text(std::current_exception()).substr(0, 512)};
   lane_record& record = lane_records[lane_.index];
   const std::lock_guard lock(record.mutex);
   ++record.totals.failed;

@@ -275,6 +275,7 @@ result<void> posix_file_system::rename(const std::string& from, const std::strin
 
 result<void> posix_file_system::remove(const std::string& path) {
   if (std::remove(path.c_str()) != 0) return failure("removing", path);
+  note_progress();
   return {};
 }
 
@@ -289,6 +290,7 @@ result<std::vector<directory_entry>> posix_file_system::list(const std::string& 
     if (name == "." || name == "..") continue;
     struct stat about {};
     const bool known = ::fstatat(::dirfd(opened), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0;
+    note_progress();
     entries.push_back({name, known && S_ISDIR(about.st_mode)});
     errno = 0;
   }

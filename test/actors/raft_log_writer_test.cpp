@@ -111,6 +111,18 @@ TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: a write waits for room", "[
   CHECK(dropped == 0);
 }
 
+TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: no write succeeds after an exception",
+                 "[log]") {
+  files.throw_at = files.calls();
+  std::vector<bool> answers;
+  for (uint64_t i = 1; i <= 3; ++i) {
+    writer->write(write_of_entry(1, i), [&](const result<void>& how) { answers.push_back(!!how); });
+    CHECK(writer->groups().empty());
+  }
+  CHECK(answers == std::vector<bool>(3, false));
+  CHECK(writer->health().failure == "thrown by the disk");
+}
+
 TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: a failure answers all writes", "[log]") {
   files.fail_sync_after = files.calls();
   int failed = 0;

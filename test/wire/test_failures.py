@@ -12,6 +12,7 @@ import unittest
 
 from harness import Server, WireCase, connect_line, msg, pub, server_binary, wait_until
 from harness.client import Closed
+from harness.jetstream import Asker
 from harness.server import is_troupe
 from harness.tls_case import TlsCase, tls
 
@@ -114,6 +115,14 @@ class WithoutThreads(WireCase):
         while not (op := c.read_op()).startswith(b"MSG inbox "):
             self.assertIn(b"statsz", op)
         self.assertIn("data", json.loads(op.split(b"\r\n", 1)[1]))
+
+    def test_streams_are_still_opened(self):
+        server = self.start("-js", "-sd", "{dir}")
+        a = Asker(self, server)
+        limit_memory(server, 4 << 20)
+        a.create("S", subjects=["s"])
+        server.wait_log("was refused: no thread")
+        self.assertEqual(a.api("STREAM.INFO.S")["state"]["messages"], 0)
 
     def test_the_end_comes(self):
         limit_memory(self.server, 1 << 20)

@@ -164,7 +164,7 @@ void backup_service::receive(const restore_job_ptr& job, const std::shared_ptr<v
   };
   const auto fail = [job, done = on_received_](const error& why) {
     job->failure = make_api_error(api_errc::stream_restore, why.context);
-    if (job->reply.empty()) refuse_restore(*job);
+    if (!job->has_begun) refuse_restore(*job);
     done(job);
   };
   const auto place = place_of(*parts_.storage, job->meta, job->config);

@@ -56,6 +56,7 @@ void receive_restore(restore_job& job) {
   const node_bus::inbox_ptr chunks = bus.listen(subject);
   of.advise("STREAM.RESTORE_CREATE", "restore_create", [](json_writer&) {});
   of.front->respond(of.request, restore_response(subject));
+  job.has_begun = true;
   const result<void> done = restore_receiver(job).run(bus, *chunks);
   if (!done && !job.failure)
     job.failure = make_api_error(api_errc::stream_restore, done.error().context);

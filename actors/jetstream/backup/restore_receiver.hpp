@@ -23,6 +23,7 @@ struct restore_job {
   std::int64_t max_payload = 0;
   std::unique_ptr<stream_usage> usage;
 
+  bool has_begun = false; // the request is answered
   std::optional<api_error> failure;
   std::string reply; // of the last chunk, which is not answered yet
   std::uint64_t bytes = 0;

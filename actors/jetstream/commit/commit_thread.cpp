@@ -83,9 +83,9 @@ std::chrono::nanoseconds commit_thread::step() {
     rest = rest.subspan(size);
   }
   const running_job running("commit");
+  const disk_chores::time_point now{steady_now()};
+  if (!taken_.empty()) running.contain([&] { chores_.after_commit(now); });
   try {
-    const disk_chores::time_point now{steady_now()};
-    if (!taken_.empty()) chores_.after_commit(now);
     chores_.advance(now);
   } catch (...) {
     journal_.give_up(running.note_exception().context);
@@ -114,7 +114,6 @@ void commit_thread::commit(std::span<entry> jobs) {
     group_.push_back({&one.lane->jobs, one.unit.messages.get(), one.unit.consumers.get()});
   try {
     storage::commit_group(group_, &journal_, &reserve_, &job);
-    if (space_.volume) space_.volume->after_write();
   } catch (...) {
     // A step for the whole group has thrown, so none of its streams knows what is durable.
     const error why{errc::io_failed, job.running.note_exception().context};
@@ -122,6 +121,7 @@ void commit_thread::commit(std::span<entry> jobs) {
     for (storage::commit_entry& one : group_)
       one.how = one.lane->failure.emplace(why);
   }
+  if (space_.volume) job.running.contain([this] { space_.volume->after_write(); });
   for (std::size_t i = 0; i < jobs.size(); ++i)
     jobs[i].lane->on_unit_done(std::move(jobs[i].unit), group_[i].how);
 }

@@ -34,15 +34,16 @@ void disk_pool::start_jobs() {
   while (std::optional<disk_job_ptr> job = turns_.pop()) {
     most_running_ = std::max(most_running_, ++running_);
     lane_board::add_waiting(files_lane, -1);
+    const lane_job whole = lane_job_of(std::move(*job));
+    const auto work = [whole] { run_job(files_lane, whole); };
     if (machine_port::current == nullptr) {
       if (!lane_) lane_.emplace(files_lane);
-      lane_->run(lane_job_of(std::move(*job)));
-      continue;
+      if (!lane_->try_run(whole)) work();
+    } else if (to_manager_) {
+      machine_port::current->run_on_thread(work);
+    } else {
+      work();
     }
-    // It may wait for other lanes, which a step of a machine must not.
-    const auto work = [whole = lane_job_of(std::move(*job))] { run_job(files_lane, whole); };
-    if (to_manager_) machine_port::current->run_on_thread(work);
-    else work();
   }
 }
 

@@ -1,5 +1,6 @@
-// The threads that carry out the manager's disk jobs. Accounts take turns at them. A refusal or an
-// exception becomes the job's result.
+// The threads that carry out the manager's disk jobs. Accounts take turns at them. An exception
+// becomes the job's result. If the system gives no thread, a job runs on the manager's, since a
+// refusal would leave its stream offline.
 //
 // Thread: the manager's.
 #pragma once

@@ -123,6 +123,7 @@ void store_watch::schedule_refresh() {
   const auto on_failure = [this, number = scheduled_ + 1](const error&) {
     const std::lock_guard lock(mutex_);
     begun_ = done_ = number; // the next survey tries again
+    refresh_done_.notify_all();
   };
   if (lane_.try_run({{}, [this] { refresh(); }, on_failure})) ++scheduled_;
 }

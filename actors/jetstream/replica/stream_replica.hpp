@@ -43,8 +43,8 @@ public:
   /// Another replica is to lead until `use_files`.
   void on_failure(bool lacks_space) override;
   bool give_up_files() override;
-  /// A replica that waited behind long compactions would be missed at the next election.
   void on_log_result(raft::log_result& what) override { member_.take(what); }
+  /// A replica that waited behind long compactions would be missed at the next election.
   reopening plan_reopening() const override { return {s_.setup.tools->readers, repair_.order()}; }
   void on_reopened(const error* failure) override;
   void replace_store(opened_store next, storage::hole_kind hole) override;
