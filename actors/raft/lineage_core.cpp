@@ -29,7 +29,8 @@ bool lineage_core::has_reached(store_mark mark, std::uint64_t frames) const {
 bool lineage_core::may_be_of_replaced_disk(store_mark mark, node_id witness) const {
   const std::uint64_t first = record_.runs.front().run, tag = record_.runs.back().run % store_tags;
   return first != 0 && first % store_tags == tag && mark.run % store_tags != tag
-         && std::ranges::count(record_.peers, witness, &peer_mark::node) == 0;
+         && (strangers_.contains(witness)
+             || std::ranges::count(record_.peers, witness, &peer_mark::node) == 0);
 }
 
 bool lineage_core::on_beat(const beat& from, const beat& own, std::uint64_t frames) {
@@ -37,12 +38,11 @@ bool lineage_core::on_beat(const beat& from, const beat& own, std::uint64_t fram
   if (from.sender == own.sender || !(is_member || is_new_)) return false;
   const auto seen = std::ranges::find(from.peer_stores, own.sender, &peer_mark::node);
   const bool is_behind = seen != from.peer_stores.end() && !has_reached(seen->mark, frames);
-  // The sender counts as met only once the runs have passed such a mark.
   const bool is_unproven =
       is_behind && !is_new_ && may_be_of_replaced_disk(seen->mark, from.sender);
+  if (is_unproven && strangers_.size() < most_peers) strangers_.insert(from.sender);
   // A peer that hears this node has compared its store with the mark that is replaced here.
-  if (is_member && !is_unproven && from.store.run != 0
-      && std::ranges::count(from.hears, own.start) != 0)
+  if (is_member && from.store.run != 0 && std::ranges::count(from.hears, own.start) != 0)
     remember(from.sender, from.store);
   if (!is_behind) return false;
   unknown_run_ = std::max(unknown_run_, seen->mark.run);

@@ -70,6 +70,8 @@ private:
 
   lineage_record record_, saved_;
   std::set<group_id> unsettled_;
+  std::set<node_id>
+      strangers_; // peers first met in this run, with a mark that may be another disk's
   std::uint64_t unknown_run_ = 0; // the highest in a mark that it has not reached
   bool is_new_, is_old_ = false, is_proven_old_ = false, is_urgent_ = false;
 };

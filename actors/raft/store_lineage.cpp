@@ -64,10 +64,15 @@ store_lineage::store_lineage(std::shared_ptr<storage::file_system> disk,
 }
 
 void store_lineage::on_beat(const beat& from, const beat& own) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!core_.on_beat(from, own, log_->frames())) return;
-  }
+  std::unique_lock lock(mutex_);
+  const bool was_old = core_.is_old(), is_proven = core_.on_beat(from, own, log_->frames());
+  if (!is_proven && core_.is_old() && !was_old)
+    log::warn("JetStream: {} has seen this server with another disk, so its replicas are in doubt "
+              "until they have caught up. If the present disk is the earlier one, streams with one "
+              "replica lack all later changes",
+              go_quote(from.facts.name.substr(0, 256)));
+  if (!is_proven) return;
+  lock.unlock();
   const std::string evidence =
       go_quote(from.facts.name.substr(0, 256)) + " has seen a later state of it";
   log::error("JetStream: this server was started on an old copy of its store: {}. Its replicas are "
