@@ -36,7 +36,11 @@ directory_actor::behavior_type directory_actor::make_behavior() {
       [this](const interest_slice& wanted) {
         return std::make_shared<interest_report>(report(wanted));
       },
-      [this](const describe_query&) { return describe(); },
+      [this](const describe_query&) {
+        const auto answer = make_response_promise<actor_report_ptr>();
+        put_off(answer);
+        return answer;
+      },
   };
 }
 
@@ -44,7 +48,8 @@ void directory_actor::on_exit() {
   withholds_fences_ = false;
   while (!proxies_.empty())
     apply(link_detached{proxies_.begin()->first});
-  orders_.clear();
+  for (order& last : std::exchange(orders_, {}))
+    if (const auto* answer = std::get_if<report_promise>(&last)) apply(*answer);
   directory_ = nullptr;
 }
 

@@ -34,9 +34,11 @@ protected:
   void on_exit() override;
 
 private:
+  /// A description follows the earlier orders, so that a reload can wait for them.
+  using report_promise = caf::typed_response_promise<actor_report_ptr>;
   using order = std::variant<routing::account_opened, routing::account_ended, link_attached_ptr,
                              link_input_ptr, link_limited, link_restricted_ptr, interest_repeated,
-                             link_fence, link_detached>;
+                             link_fence, link_detached, report_promise>;
 
   void at_turn_end() override;
   void hand_over_later(link_proxy& proxy) override;
@@ -52,6 +54,7 @@ private:
   void apply(const interest_repeated& what);
   void apply(const link_fence& what);
   void apply(const link_detached& what);
+  void apply(report_promise answer) { answer.deliver(describe()); }
   void on_settled();
   interest_report report(const interest_slice& wanted) const;
   actor_report_ptr describe();

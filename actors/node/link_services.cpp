@@ -97,6 +97,9 @@ void link_services::reload(const node_policy& policy) const {
   leafs->reload(policy);
   if (gateways) gateways->reload(policy);
   if (routes) routes->reload(policy, other_ports_of(*this));
+}
+
+void link_services::await_reload() const {
   // A supervisor answers after its links. The directories come last, behind those links' orders.
   caf::scoped_actor self{leafs->actor()->home_system()};
   for (const auto& [actor, name] : actors())

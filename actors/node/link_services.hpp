@@ -36,8 +36,9 @@ struct link_services {
   void announce(const config::server_options& options) const;
 
   // Any thread, after `open`.
-  /// Sends the new rules, and waits until the links follow them or have closed. Not on a reactor.
   void reload(const node_policy& policy) const;
+  /// Waits until the links follow the reloaded rules or have closed. Not on a reactor.
+  void await_reload() const;
   void enter_lame_duck() const;
   /// After the clients have gone, so that their last messages still leave.
   void close() const;

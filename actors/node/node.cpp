@@ -295,6 +295,7 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
     return prepare_operator_reload(*context->policy()->options, o,
                                    {.accounts = operators, .activations = nullptr, .claims = claims});
   };
+  out->await_links = [this] { links.await_reload(); };
   out->give_up = [this] { stops.request_stop(); };
   out->ports = [this] {
     return bound_ports{port, websocket_port, links.routes ? links.routes->port() : uint16_t{},

@@ -58,6 +58,7 @@ public:
     }
     commit(*plan);
     wait_until_obeyed(parts_.hubs);
+    parts_.await_links();
     const uint64_t unpinned = policy_->tls ? policy_->tls->take_unpinned() : 0;
     if (unpinned > 0)
       log::info("Disconnect {} clients due to pinned certs reload", unpinned);

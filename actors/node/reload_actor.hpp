@@ -64,6 +64,7 @@ struct reload_parts {
   std::function<result<node_policy_ptr>(const config::server_options&, client_ports)> make_policy;
   /// Called when it is in force.
   std::function<void(const node_policy&)> published;
+  std::function<void()> await_links = [] {};
   /// Opens what operator mode needs of the new options; the function puts it in force.
   std::function<result<std::function<void()>>(const config::server_options&)> prepare_operators;
   /// The same for JetStream; its function runs once the policy is published.
