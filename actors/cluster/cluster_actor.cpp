@@ -142,6 +142,7 @@ void cluster_actor::admit(link_id id, const route_slot& slot) {
   if (!topology_.has_dialed(id)) history_.admitted(id, topology_.name_of(id));
   // The border stands before the first line of interest passes.
   link->server_id = topology_.server_at(id);
+  link->server_name = topology_.name_of(id);
   parts_.roster->set_routes(tally_routes(topology_));
   links_.tell(id, links::set_border{parts_.roster->census()->border_to(link->server_id),
                                     parts_.roster->migration()});
@@ -259,6 +260,7 @@ void cluster_actor::on_info(const route_info& route) {
 void cluster_actor::on_down(const caf::down_msg& down) {
   const std::optional<route_entry> gone = links_.on_down(down);
   if (!gone) return;
+  links_.note_end(*gone, gone->server_name);
   history_.complained(gone->id, gone->last->last_error);
   const closed_reason why = links::closed_reason_of(down.reason);
   // A route that times out before its first PONG was not refused, and may have carried messages.
@@ -275,7 +277,9 @@ void cluster_actor::on_down(const caf::down_msg& down) {
 caf::result<cluster_report_ptr> cluster_actor::report() {
   auto answer = make_response_promise<cluster_report_ptr>();
   links_.gather(*this, [this, answer](const links::open_links& open) mutable {
-    answer.deliver(std::make_shared<cluster_report>(report_cluster(topology_, history_, open)));
+    const auto out = std::make_shared<cluster_report>(report_cluster(topology_, history_, open));
+    out->cluster.ended = links_.recently_ended();
+    answer.deliver(out);
     arm();
   });
   return answer;

@@ -85,7 +85,7 @@ protected:
 private:
   struct route_entry : links::supervised_link {
     std::string host;
-    std::string server_id; // from its admission on
+    std::string server_id, server_name; // from its admission on
   };
 
   void on_accepted(links::open_socket socket);

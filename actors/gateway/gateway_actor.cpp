@@ -195,6 +195,7 @@ void gateway_actor::gossip_to_routes(std::vector<peer_info> clusters) {
 void gateway_actor::on_down(const caf::down_msg& down) {
   const std::optional<gateway_entry> gone = links_.on_down(down);
   if (!gone) return;
+  if (gone->remote) links_.note_end(*gone, gone->remote->gateway);
   const std::string& error = gone->last->last_error;
   mesh_.on_closed(
       gone->id, error.empty() ? std::string(to_text(links::closed_reason_of(down.reason))) : error,
@@ -209,6 +210,7 @@ caf::result<gateway_report_ptr> gateway_actor::report() {
   links_.gather(*this, [this, answer](const links::open_links& open) mutable {
     const auto out = std::make_shared<gateway_report>(report_gateways(mesh_, links_.all(), open));
     if (parts_.rules->tls) out->gateways.cert_not_after = parts_.rules->tls->not_after();
+    out->gateways.ended = links_.recently_ended();
     answer.deliver(out);
     arm();
   });

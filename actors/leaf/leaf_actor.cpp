@@ -188,6 +188,7 @@ bool leaf_actor::kick(link_id id) {
 void leaf_actor::on_down(const caf::down_msg& down) {
   std::optional<leaf_member> gone = links_.on_down(down);
   if (!gone) return;
+  if (gone->peer && gone->account) links_.note_end(*gone, gone->peer->name, gone->account->name());
   const closed_reason why = links::closed_reason_of(down.reason);
   remotes_.on_end(*gone, why, home().now());
   registry_.on_end(*gone, why);
@@ -275,7 +276,9 @@ leaf_report leaf_actor::report_of(const links::open_links& open) const {
 caf::result<leaf_report_ptr> leaf_actor::report() {
   auto answer = make_response_promise<leaf_report_ptr>();
   links_.gather(*this, [this, answer](const links::open_links& open) mutable {
-    answer.deliver(std::make_shared<leaf_report>(report_of(open)));
+    const auto out = std::make_shared<leaf_report>(report_of(open));
+    out->leafs.ended = links_.recently_ended();
+    answer.deliver(out);
     arm();
   });
   return answer;

@@ -116,6 +116,15 @@ public:
       waiting.mapped()(gone);
     return gone;
   }
+  /// Keeps the final counts of a link for the next reports, which add them to its peer's totals.
+  void note_end(const Entry& gone, const std::string& peer, const std::string& account = {}) {
+    constexpr size_t max_kept = 256;
+    if (gone.last->traffic == observe::link_traffic{} && gone.last->dropped_msgs == 0) return;
+    if (recent_.size() == max_kept) recent_.erase(recent_.begin());
+    recent_.push_back({gone.last->traffic, gone.last->dropped_msgs, static_cast<uint64_t>(gone.id),
+                       peer, account});
+  }
+  const std::vector<observe::ended_link>& recently_ended() const { return recent_; }
   /// At the supervisor's exit: links do not outlive it.
   void abandon() {
     after_down_.clear();
@@ -183,6 +192,7 @@ private:
 
   std::function<void(link_id)> before_query_;
   std::multimap<link_id, std::function<void(const Entry&)>> after_down_;
+  std::vector<observe::ended_link> recent_;
   std::map<link_id, Entry> entries_;
   std::map<caf::actor_id, link_id> ended_; // until their `down_msg`
   std::array<link_placement, 2> placements_;

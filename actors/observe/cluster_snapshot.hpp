@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/observe/link_traffic.hpp"
 #include "actors/observe/snapshots.hpp"
 
 namespace troupe::observe {
@@ -72,6 +73,7 @@ struct cluster_snapshot {
   int port = 0;                        // where other servers connect
   std::vector<route_snapshot> routes;  // by the other server's id
   std::vector<route_snapshot> missing; // configured, but without a connection
+  std::vector<ended_link> ended{};     // the latest ones
 };
 
 } // namespace troupe::observe

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/observe/link_traffic.hpp"
 #include "actors/observe/snapshots.hpp"
 
 namespace troupe::observe {
@@ -50,6 +51,7 @@ struct gateway_snapshot {
   std::optional<wall_time> cert_not_after;
   std::vector<remote_gateway_snapshot> remotes; // by name
   std::vector<gateway_link_snapshot> inbound;   // by cluster, then by connection id
+  std::vector<ended_link> ended{};              // the latest ones
 };
 
 } // namespace troupe::observe

@@ -27,6 +27,7 @@ struct leaf_snapshot {
   std::vector<leaf_link_snapshot> links;   // by id
   std::vector<leaf_link_snapshot> missing; // enabled remotes without a connection
   std::optional<wall_time> cert_not_after; // of the listener
+  std::vector<ended_link> ended{};         // the latest ones
 };
 
 } // namespace troupe::observe

@@ -67,6 +67,12 @@ std::vector<link_state> link_states(const observe::cluster_snapshot& cluster,
   }
   for (const observe::gateway_link_snapshot& in : gateways.inbound)
     count({"gateway", in.cluster, ""}, in.connection.cid, in.connection, in.dropped_msgs);
+  for (const auto& [kind, ended] : {std::pair{"route", &cluster.ended},
+                                    {"leafnode", &leafs.ended},
+                                    {"gateway", &gateways.ended}})
+    for (const observe::ended_link& c : *ended)
+      traffic.add(series_of({kind, c.peer, c.account}), std::to_string(c.id),
+                  {c.in_msgs, c.out_msgs, c.in_bytes, c.out_bytes, c.dropped_msgs});
 
   std::vector<link_state> out;
   for (auto& [key, link] : links) {

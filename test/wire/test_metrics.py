@@ -8,7 +8,7 @@ from pathlib import Path
 from harness import WireCase, msg, pub, wait_until
 from harness.cluster_case import cluster_url
 from harness.openmetrics import Malformed, parse
-from harness.server import is_troupe
+from harness.server import free_port, is_troupe
 
 DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs/reference/monitoring.md")
 
@@ -95,6 +95,27 @@ class Metrics(WireCase):
             with self.subTest(name):
                 self.assertEqual({key[0][1]: n for key, n in families[name]["samples"].items()},
                                  {label: int(label == "/metrics") for label in labels})
+
+    def test_a_lost_link_keeps_its_last_counts(self):
+        route, leaf, west, east = (f"127.0.0.1:{free_port()}" for _ in range(4))
+        gateways = f'gateways: [{{name: w, url: "nats://{west}"}}, {{name: e, url: "nats://{east}"}}]'
+        for kind, there, here in (
+                ("route", f'cluster {{ name: c, listen: "{route}" }}', f'cluster {{ name: c, listen: "127.0.0.1:-1", routes: ["nats://{route}"] }}'),
+                ("leafnode", f'leafnodes {{ listen: "{leaf}" }}', f'leafnodes {{ remotes: [{{url: "nats://{leaf}"}}] }}'),
+                ("gateway", f'gateway {{ name: w, listen: "{west}", {gateways} }}', f'gateway {{ name: e, listen: "{east}", {gateways} }}')):
+            peer = self.start(config="server_name: peer\n" + there)
+            self.client(peer).send("SUB a 1\r\n").fence()
+            self.server = self.start(config=here, monitor=True)
+            writer = self.client()
+            wait_until(lambda w=writer: w.send(pub("a", "x" * 100_000)).fence() and self.total("troupe_link_sent_bytes") >= 100_000, "interest")
+            before = self.total("troupe_link_sent_messages")
+            reader = self.client(peer).send("SUB a 1\r\n").fence()
+            writer.send(pub("a", "x") * 999 + pub("a", "last"))
+            while not reader.read_op().endswith(b"last\r\n"):
+                pass
+            peer.stop()
+            wait_until(lambda: self.total("troupe_link_up") == 0, "the loss")
+            self.assertIn(self.total("troupe_link_sent_messages", kind=kind) - before, range(1000, 1500), kind)
 
     def test_documented(self):
         config = self.config + 'server_name: s\ncluster { name: a, listen: "127.0.0.1:-1" }\n'
