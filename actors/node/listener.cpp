@@ -137,6 +137,7 @@ void listener_actor::stop() {
 }
 
 void listener_actor::on_io(uint32_t) {
+  const busy_scope busy(*this);
   try {
     for (int i = 0; i < accepts_per_event && accept_one(); ++i) {
     }

@@ -46,6 +46,7 @@ class busy_core {
 public:
   /// The figures cover the current second and this much before it.
   static constexpr std::chrono::seconds window{4};
+  static constexpr std::chrono::milliseconds min_long_turn{2}; // a shorter one has too few samples
   /// A further actor takes the row of a quiet one. A further account gets no sums.
   static constexpr size_t max_actors = 256, max_accounts = 10'000;
 

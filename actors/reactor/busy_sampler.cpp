@@ -10,9 +10,10 @@ namespace troupe {
 
 /// Returns false if the change is dropped, because a reader has the core or memory is short.
 template <class Change>
-bool busy_sampler::try_change(Change change) noexcept {
+bool busy_sampler::try_change(nanos took, Change change) noexcept {
   try {
-    const std::unique_lock lock(mutex_, std::try_to_lock);
+    std::unique_lock lock(mutex_, std::try_to_lock);
+    if (!lock && took >= busy_core::min_long_turn) lock.lock(); // it has only this one sample
     if (lock) change();
     return lock.owns_lock();
   } catch (const std::exception&) {
@@ -21,7 +22,7 @@ bool busy_sampler::try_change(Change change) noexcept {
 }
 
 void busy_sampler::begin_turn(nanos now) {
-  if (active == this || machine_port::current != nullptr) return;
+  if (machine_port::current != nullptr) return;
   active = this;
   point_ticks_ = ticks() - carried_ticks_;
   point_time_ = now - carried_time_;
@@ -44,7 +45,7 @@ void busy_sampler::sample(int64_t passed) noexcept {
   const nanos ran = std::min(took, cpu - before);
   before = std::max(before + ran, cpu - (now - point_time_));
   total_ -= took - ran;
-  has_samples_ |= try_change([&] { core_.charge(*running_, ran, now, took - ran); });
+  has_samples_ |= try_change(took, [&] { core_.charge(*running_, ran, now, took - ran); });
 }
 
 void busy_sampler::end_turn(nanos took, nanos now) {
@@ -54,7 +55,8 @@ void busy_sampler::end_turn(nanos took, nanos now) {
   carried_ticks_ = std::max<int64_t>(ended - point_ticks_, 0); // the cores' counters may differ
   carried_time_ = std::max(now - point_time_, nanos::zero());
   total_ += took;
-  if (std::exchange(has_samples_, false)) try_change([&] { core_.end_turn(took, total_, now); });
+  if (std::exchange(has_samples_, false))
+    try_change(took, [&] { core_.end_turn(took, total_, now); });
 }
 
 void busy_sampler::describe_load(observe::actor_facts& facts) {

@@ -4,7 +4,7 @@
 // read the processor's cycle counter, and the actor that has run past a point is charged for it.
 // The steady clock gives the amount, so the counter's frequency need not be known.
 //
-// Thread: the reactor's, except for `report`. The reactor never waits for a reader.
+// Thread: the reactor's, except for `report`. Only after a long step does it wait for a reader.
 #pragma once
 
 #include <mutex>
@@ -17,7 +17,7 @@ namespace troupe {
 /// As an actor it stands for the event loop, which gets the time outside of all scopes.
 class busy_sampler final : private busy_actor {
 public:
-  /// Starts sampling on this thread, unless it has started or the machine is simulated.
+  /// Starts sampling on this thread, unless the machine is simulated.
   void begin_turn(nanos now);
   /// Stops sampling. A turn without work does not count, and has a `took` of zero.
   void end_turn(nanos took, nanos now);
@@ -41,7 +41,7 @@ private:
   }
   void sample(int64_t passed) noexcept;
   template <class Change>
-  bool try_change(Change change) noexcept;
+  bool try_change(nanos took, Change change) noexcept;
   void describe_load(observe::actor_facts& facts) override;
 
   static inline thread_local busy_sampler* active = nullptr;

@@ -230,12 +230,16 @@ void reactor::hear(const epoll_event& event) {
     contained("socket", [&] { handler->on_io(event.events); });
 }
 
+void reactor::read_clock() {
+  now_ = steady_now();
+  if (began_ == nanos::min()) sampler_.begin_turn(began_ = now_);
+}
+
 bool reactor::poll(int timeout_ms, std::atomic<bool>* asleep) {
   epoll_event events[events_per_poll];
   const int n = sockets_.wait(events, events_per_poll, timeout_ms);
   if (asleep) asleep->store(false, std::memory_order_relaxed);
-  now_ = steady_now();
-  sampler_.begin_turn(now_);
+  read_clock();
   for (int i = 0; i < n; ++i) hear(events[i]);
   return n > 0;
 }
@@ -246,8 +250,7 @@ bool reactor::turn(int timeout_ms, std::atomic<bool>* asleep) {
 
 bool reactor::turn_shared(std::span<const epoll_event> events, bool own_set_ready) {
   return turn_with([&](bool) {
-    now_ = steady_now();
-    sampler_.begin_turn(now_);
+    read_clock();
     for (const epoll_event& event : events) {
       const auto [owner, direct] = socket_set::describe(event);
       if (direct && owner == index_) hear(event);
@@ -260,20 +263,19 @@ bool reactor::turn_shared(std::span<const epoll_event> events, bool own_set_read
 template <class Sockets>
 bool reactor::turn_with(Sockets&& sockets) {
   bool worked = has_work();
-  nanos began = worked ? now_ = steady_now() : nanos::zero();
+  began_ = nanos::min();
   if (worked) {
-    sampler_.begin_turn(now_);
+    read_clock();
     run_jobs();
   }
   worked |= sockets(worked);
-  if (began == nanos::zero()) began = now_;
   contained("timer", [&] { worked |= timers_.advance(now_) > 0; });
   if (has_work()) run_jobs();
-  finish_turn(began, worked);
+  finish_turn(worked);
   return worked;
 }
 
-void reactor::finish_turn(nanos began, bool worked) {
+void reactor::finish_turn(bool worked) {
   return_credits();
   // Flushing may close a connection, which may change interest: publish again before the next.
   do {
@@ -286,9 +288,9 @@ void reactor::finish_turn(nanos began, bool worked) {
   ++turn_number_;
   if (!worked) return sampler_.end_turn({}, now_);
   const nanos ended = steady_now();
-  busy_ += ended - began;
-  turns_.add(ended - began, ended);
-  sampler_.end_turn(ended - began, ended);
+  busy_ += ended - began_;
+  turns_.add(ended - began_, ended);
+  sampler_.end_turn(ended - began_, ended);
 }
 
 nanos reactor::longest_turn() const { return turns_.longest(steady_now()); }

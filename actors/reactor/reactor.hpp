@@ -206,7 +206,9 @@ private:
   bool poll(int timeout_ms, std::atomic<bool>* asleep);
   template <class Sockets>
   bool turn_with(Sockets&& sockets);
-  void finish_turn(nanos began, bool worked);
+  /// Sets `now_`. The first reading of a turn is its beginning.
+  void read_clock();
+  void finish_turn(bool worked);
   void retire();
 
   reactor_index index_;
@@ -218,7 +220,7 @@ private:
   timer_wheel timers_;
   heap_return heap_return_;
   timer trim_timer_;  // armed while the pool holds more than an idle reactor needs
-  nanos now_{};
+  nanos now_{}, began_{};
   nanos busy_{};
   uint64_t turn_number_ = 1;
   recent_peak turns_;

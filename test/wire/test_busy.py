@@ -10,6 +10,7 @@ from typing import Any
 
 from harness import Server, browser, run_binary, wait_until
 from harness.client import RawClient, pub
+from harness.held_threads import hung_reactors
 from harness.jetstream import Asker
 from harness.mqtt import MqttClient, mqtt_config, mqtt_port, publish_packet
 from harness.status_case import StatusCase, metric
@@ -122,6 +123,24 @@ class Busy(StatusCase):
         (reactor,) = (a for a in server.json("/actorz")["root"]["children"] if a["kind"] == "reactor")
         for report in reactor, server.json("/statusz"):
             self.assertIn("fan", report["longest_turn_actor"]["name"])
+
+    def test_a_long_turn_counts_whole_beside_quiet_sockets(self) -> None:
+        """A driver with two reactors polls the busy sockets first, and the others later in the same turn."""
+        server = self.start(config="reactors: 2", monitor=True)
+        c = self.client(server, name="fan", echo=False)
+        for n in range(400):
+            c.send("".join(f"SUB noise {n}_{i}\r\n" for i in range(25))).fence()
+        quiet = [self.client(server) for _ in range(300)]
+        for _ in range(100):
+            c.fence()
+        before, cpu = sum(metric(server, "troupe_reactor_busy_seconds", reactor=n) for n in "01"), server.cpu_seconds()
+        with hung_reactors(server):
+            c.send(pub("noise", "") * 3000)
+            for one in quiet[-8:]:
+                one.send("PONG\r\n")
+        c.fence().fence()
+        cpu = server.cpu_seconds() - cpu
+        self.assertGreater(sum(metric(server, "troupe_reactor_busy_seconds", reactor=n) for n in "01") - before, cpu / 3)
 
     def test_the_time_of_an_account_outlasts_its_actors(self) -> None:
         server = self.boot()
