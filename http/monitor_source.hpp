@@ -80,6 +80,7 @@ struct process_facts {
   std::vector<certificate_facts> certificates;
   std::vector<operator_claims> operators;
   observe::incident_table incidents;
+  std::vector<observe::lane_snapshot> lanes;
 };
 
 class monitor_source {

@@ -1,11 +1,14 @@
 #include "http/pages.hpp"
 
+#include "actors/reactor/reactor.hpp"
+#include "actors/workers/lane_board.hpp"
 #include "http/endpoints/actorz.hpp"
 #include "http/endpoints/healthz.hpp"
 #include "http/endpoints/metrics.hpp"
 #include "http/endpoints/runtime.hpp"
 #include "http/endpoints/stream_supervision.hpp"
 #include "http/endpoints/varz.hpp"
+#include "http/status/lane_status.hpp"
 #include "http/thread_states.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -54,7 +57,7 @@ result<std::string> pages::metrics(metrics_format format) {
   if (!node) return node.error();
   auto reactors = source_.reactors();
   if (!reactors) return reactors.error();
-  const auto status = board_.for_scrape(now_());
+  const auto status = board_.for_viewer(now_());
   metrics_view view{*node, *reactors, *status, measure(), request_counts(), source_.reloads()};
   view.busy = source_.busy();
   const auto render = [&] { return render_metrics(view, sums_, format); };
@@ -198,7 +201,7 @@ result<std::string> pages::actorz() {
 result<std::string> pages::statusz(const statusz_options& options) {
   auto node = source_.node();
   if (!node) return node.error();
-  const auto current = status();
+  const auto current = board_.for_viewer(now_());
   auto reactors = source_.reactors();
   if (!reactors) return reactors.error();
   auto streams = source_.jetstream({});
@@ -223,6 +226,8 @@ observe::health_snapshot pages::healthz(const health_request& request) {
   if (health.status_code != 200 || request.js_server_only || request.js_enabled || request.js_enabled_only)
     return health;
   if (source_.is_removed_from_jetstream()) add_removal_health(health, request);
+  if (const auto writes = check_write_lanes(lane_board::report(steady_now())); !writes)
+    add_stream_health(health, request, writes.error());
   const auto depth = request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;
   add_stream_health(health, request, source_.jetstream({depth, request.account, request.stream}));
   return health;

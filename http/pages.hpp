@@ -67,6 +67,7 @@ public:
   result<std::string> actorz();
   result<std::string> statusz(const statusz_options& options);
   std::shared_ptr<const node_status> status() { return board_.current(now_()); }
+  status_board& board() { return board_; }
   result<std::string> metrics(metrics_format format);
   /// Health is never an error: the page says what is wrong, with a status code of HTTP.
   observe::health_snapshot healthz(const health_request& request);

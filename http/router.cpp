@@ -255,7 +255,10 @@ response router::handle(std::string_view target, std::string_view accept) {
                             [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
-  if (lane_ != nullptr && waits_for_other_servers(*found, parsed->params))
+  // In a hang, the pages that wait for the silent part must not hold up those that report it.
+  const bool reports_hang = !found->serve || found->serve == healthz || found->serve == statusz || found->serve == stacksz;
+  const bool may_hang = !reports_hang && pages_.board().last_if_failed();
+  if (lane_ != nullptr && (may_hang || waits_for_other_servers(*found, parsed->params)))
     return render_later(lane_, [found, from = &pages_, params = parsed->params] {
       return found->serve(*from, params);
     });

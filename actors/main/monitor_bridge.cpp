@@ -6,7 +6,6 @@
 
 #include "actors/jetstream/migrate/migration_node.hpp"
 #include "actors/main/build_commit.hpp"
-#include "actors/main/process_survey.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/processors.hpp"
 #include "actors/routing/indirect_subscriptions.hpp"
@@ -276,7 +275,7 @@ void monitor_bridge::note_certificates(const config::server_options& options) {
 
 http::process_facts monitor_bridge::process() {
   const auto streams = node_.streams({});
-  http::process_facts facts = survey_process(streams && *streams ? (*streams)->directory : "");
+  http::process_facts facts = survey_.take(streams && *streams ? (*streams)->directory : "");
   facts.operators = decode_operator_jwts(node_.context().policy()->options->operators.jwts);
   std::lock_guard lock(mutex_);
   facts.certificates = certificates_;

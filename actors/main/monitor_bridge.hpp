@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/main/process_survey.hpp"
 #include "actors/node/node.hpp"
 #include "actors/routing/account.hpp"
 #include "http/monitor_source.hpp"
@@ -58,6 +59,7 @@ private:
   std::atomic<int> monitor_port_;
   observe::wall_time start_;
   http::peer_poll peers_;
+  process_survey survey_;
   std::mutex mutex_;  // of what follows
   std::vector<http::certificate_facts> certificates_;
   uint64_t failures_ = 0;

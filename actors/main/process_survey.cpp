@@ -11,6 +11,7 @@
 
 #include "actors/observe/log_sink.hpp"
 #include "actors/reactor/descriptor_reserve.hpp"
+#include "actors/reactor/reactor.hpp"
 #include "actors/reactor/tls_files.hpp"
 #include "storage/backup/backup_stamp.hpp"
 #include "storage/files/posix_file_system.hpp"
@@ -40,6 +41,17 @@ std::chrono::sys_seconds earliest_expiry(const std::vector<x509_ptr>& chain) {
   return earliest;
 }
 
+http::process_facts probe_disk(const std::string& store_directory) {
+  http::process_facts out;
+  if (struct statvfs disk{}; ::statvfs(store_directory.c_str(), &disk) == 0) {
+    out.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
+    out.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
+  }
+  storage::posix_file_system files(storage::file_access::read_only);
+  out.last_backup = storage::read_backup_stamp(files, store_directory);
+  return out;
+}
+
 } // namespace
 
 std::vector<http::certificate_facts> read_certificates(const config::server_options& options) {
@@ -66,19 +78,30 @@ std::vector<http::certificate_facts> read_certificates(const config::server_opti
   return out;
 }
 
-http::process_facts survey_process(const std::string& store_directory) {
+http::process_facts process_survey::disk_facts(const std::string& store_directory) {
+  const std::lock_guard lock(mutex_);
+  const auto has_ended = [this](std::chrono::seconds within) {
+    if (probe_.wait_for(within) != std::future_status::ready) return false;
+    if (auto facts = probe_.get()) latest_ = std::move(*facts);
+    return true;
+  };
+  if (probe_.valid() && !has_ended({})) return latest_;
+  const auto answer = std::make_shared<std::promise<result<http::process_facts>>>();
+  probe_ = answer->get_future();
+  lane_.run({{},
+             [answer, store_directory] { answer->set_value(probe_disk(store_directory)); },
+             [answer](const error& why) { answer->set_value(why); }});
+  has_ended(std::chrono::seconds(1));
+  return latest_;
+}
+
+http::process_facts process_survey::take(const std::string& store_directory) {
   http::process_facts out;
+  if (!store_directory.empty()) out = disk_facts(store_directory);
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) out.descriptors_max = limit.rlim_cur;
   out.descriptors = count_descriptors(out.descriptors_max);
   out.descriptors_reserved = reserved_descriptors();
-  if (struct statvfs disk{}; ::statvfs(store_directory.c_str(), &disk) == 0) {
-    out.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
-    out.disk_free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
-  }
-  if (!store_directory.empty()) {
-    storage::posix_file_system files(storage::file_access::read_only);
-    out.last_backup = storage::read_backup_stamp(files, store_directory);
-  }
+  out.lanes = lane_board::report(steady_now());
   out.syncs = storage::disk_syncs().figures(std::chrono::steady_clock::now());
   out.log_lines_lost = log::dropped() + log::lost_by_sinks.load();
   out.incidents = observe::recorded_incidents();

@@ -1,9 +1,12 @@
 // What the operating system and the process know about a node's problems.
 #pragma once
 
+#include <future>
+#include <mutex>
 #include <string>
 #include <vector>
 
+#include "actors/workers/work_lane.hpp"
 #include "config/options.hpp"
 #include "http/monitor_source.hpp"
 
@@ -13,7 +16,20 @@ namespace troupe {
 /// a file that is renewed later is not in use before the next reload.
 std::vector<http::certificate_facts> read_certificates(const config::server_options& options);
 
-/// All but the certificates. `store_directory` is empty without JetStream.
-http::process_facts survey_process(const std::string& store_directory);
+/// Asks the store's disk in a lane, since the pages have to answer while it hangs. Any thread.
+class process_survey {
+public:
+  /// Returns all facts but the certificates. If the disk takes over a second, its figures are the
+  /// last known ones. `store_directory` is empty without JetStream.
+  http::process_facts take(const std::string& store_directory);
+
+private:
+  http::process_facts disk_facts(const std::string& store_directory);
+
+  std::mutex mutex_; // of the next two
+  std::future<result<http::process_facts>> probe_;
+  http::process_facts latest_;
+  work_lane lane_{"disk-probe"};
+};
 
 } // namespace troupe

@@ -11,6 +11,7 @@
 #include "actors/main/subject_warnings.hpp"
 #include "actors/observe/audit_log.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/fault_targets.hpp"
 #include "http/wait_profile.hpp"
 #include "protocol/host_port.hpp"
 
@@ -209,7 +210,7 @@ void process_windows::start_background() {
       return monitor_ != nullptr;
     });
   };
-  const auto listening = commands_.start(
+  std::vector<command_listener::command> all
       {{"reload", reload},
        {"found", found},
        {"rescue", rescue, true},
@@ -217,9 +218,11 @@ void process_windows::start_background() {
        {"upgrade", upgrade, true},
        {.name = "migrate", .run = migrate, .is_cluster_order = true, .audited = audited_migrate},
        {std::string(note_backup_command), note, true},
-       {"fail", fail_one, true},
        {.name = std::string(operator_bus_command), .run = {}, .adopt = adopt},
-       {std::string(delete_session_command), remove, true, account_and_client_id_max}});
+       {std::string(delete_session_command), remove, true, account_and_client_id_max}};
+  const command_listener::command fail{"fail", fail_one, true};
+  if (!are_actor_failures_allowed() || !faults_.start({fail})) all.push_back(fail);
+  const auto listening = commands_.start(std::move(all));
   if (!listening)
     log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);
   surveys_.run_within(http::survey_interval);
@@ -227,6 +230,7 @@ void process_windows::start_background() {
 
 void process_windows::close_monitor() {
   commands_.stop(); // without the lock, which a reload takes
+  faults_.stop();
   surveys_.stop();
   std::lock_guard lock(mutex_);
   closed_ = true;

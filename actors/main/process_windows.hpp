@@ -22,7 +22,9 @@ namespace troupe {
 
 class process_windows {
 public:
-  explicit process_windows(node& n) : node_(n), bridge_(n, 0), pages_(bridge_) {}
+  explicit process_windows(node& n) : node_(n), bridge_(n, 0), pages_(bridge_) {
+    pages_.board().on_failure = [this] { surveys_.run_within(std::chrono::seconds(1)); };
+  }
 
   /// Pid file and monitor; without one of them the NATS server does not start either.
   result<void> open(const config::server_options& o);
@@ -66,7 +68,8 @@ private:
   monitor_ptr profiler_;         // nullptr: none
   ports_file ports_;
   bool closed_ = false;
-  command_listener commands_; // the main thread's, as the next
+  command_listener commands_; // the main thread's, as the next two
+  command_listener faults_;   // `troupe fail`, which must be able to release a command that hangs
   timed_task surveys_{"survey", [this] { return survey(); }};
 };
 

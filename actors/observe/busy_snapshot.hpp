@@ -28,7 +28,7 @@ struct busy_snapshot {
     load recent;
   };
   struct account {
-    load recent;
+    double share = 0;
     std::chrono::nanoseconds total{}; // since the start
   };
   struct turn {

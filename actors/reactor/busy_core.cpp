@@ -55,10 +55,13 @@ busy_core::account_row* busy_core::account_of(const std::string& name) {
 }
 
 void busy_core::charge(busy_actor& actor, nanos took, nanos now, nanos waited) {
-  constexpr std::chrono::milliseconds describe_interval{250};
+  constexpr std::chrono::milliseconds describe_interval{10};
+  constexpr size_t max_name_bytes = 520; // for a stream and its consumer
   actor_row& row = row_of(actor, now);
   if (now >= row.describe_at || row.facts.is_provisional) {
     actor.describe_load(row.facts);
+    if (row.facts.name.size() > max_name_bytes)
+      row.facts.name = row.facts.name.substr(0, max_name_bytes);
     row.account = account_of(row.facts.account);
     row.describe_at = now + describe_interval;
   }
@@ -66,7 +69,7 @@ void busy_core::charge(busy_actor& actor, nanos took, nanos now, nanos waited) {
   const uint32_t msgs = std::exchange(actor.unsampled_msgs_, 0);
   row.load.add(took, msgs, now);
   if (row.account != nullptr) {
-    row.account->load.add(took, msgs, now);
+    row.account->load.add(took, 0, now);
     row.account->total += took;
   }
   if (std::exchange(row.turn, turn_) != turn_) row.in_turn = {};
@@ -76,7 +79,6 @@ void busy_core::charge(busy_actor& actor, nanos took, nanos now, nanos waited) {
 }
 
 void busy_core::end_turn(nanos took, nanos total, nanos now) {
-  constexpr std::chrono::milliseconds min_long_turn{2}; // a shorter one has too few samples
   if (total > total_) turns_.add(total - std::exchange(total_, total), 0, now);
   ++turn_;
   if (took < min_long_turn) return;
@@ -94,9 +96,7 @@ void busy_core::report(observe::busy_snapshot& out, nanos now) const {
       out.actors.push_back({row.facts, static_cast<unsigned>(out.reactors.size()), load});
   for (const auto& [name, row] : accounts_) {
     auto& sum = out.accounts[name];
-    const auto load = row.load.at(now);
-    sum.recent.share += load.share;
-    sum.recent.msgs_per_second += load.msgs_per_second;
+    sum.share += row.load.at(now).share;
     sum.total += row.total;
   }
   out.reactors.push_back({turns_.at(now).share, total_, {}});

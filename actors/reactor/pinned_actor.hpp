@@ -16,18 +16,13 @@
 #include "actors/reactor/fault_targets.hpp"
 #include "actors/reactor/mailbox_depth.hpp"
 #include "actors/reactor/reactor.hpp"
+#include "protocol/exception_text.hpp"
 
 namespace troupe {
 
 /// What an actor ends of whose handler threw: its supervisor tells the words in the log.
 inline caf::error error_of(const std::exception_ptr& failure) {
-  try {
-    std::rethrow_exception(failure);
-  } catch (const std::exception& e) {
-    return caf::make_error(caf::sec::runtime_error, std::string(e.what()));
-  } catch (...) {
-    return caf::make_error(caf::sec::runtime_error, std::string("unknown exception"));
-  }
+  return caf::make_error(caf::sec::runtime_error, exception_text(failure));
 }
 
 /// `Base` is event_based_actor or a typed_event_based_actor. Construct through `spawn_pinned`.

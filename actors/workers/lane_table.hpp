@@ -48,7 +48,7 @@ inline constexpr auto lane_table = std::to_array<lane_spec>({
     {"ocsp-cache", "a write of the OCSP cache", 1, 1, 30},
     {"system", "a request of the system account", 4, 1024, 120},
     {"reload", "a reload", 1, 0, 120},
-    {"pages", "a page that asks other servers", 2, 256, 60},
+    {"pages", "a monitoring page", 2, 256, 60},
     {"monitor-hash", "a password check for monitoring", 2, 128, 30},
     {"monitor-login", "a login for monitoring", 1, 128, 30},
     {"survey", "the search for problems", 1, 1, 120},

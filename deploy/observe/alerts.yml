@@ -17,6 +17,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A part of the server does not answer"
           runbook_url: docs/troubleshooting.md#unresponsive
+      - alert: TroupeStuckJob
+        expr: troupe_problems{kind="stuck_job"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A job waits for a disk or service that does not answer"
+          runbook_url: docs/troubleshooting.md#stuck_job
       - alert: TroupeCertificateExpired
         expr: troupe_problems{kind="certificate_expired"} > 0
         for: 1m
@@ -458,6 +465,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: An actor failed and was restarted"
           runbook_url: docs/troubleshooting.md#actor_restarted
+      - alert: TroupeJobFailed
+        expr: troupe_problems{kind="job_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A job has thrown or was refused"
+          runbook_url: docs/troubleshooting.md#job_failed
       - alert: TroupeAuditLinesLost
         expr: troupe_problems{kind="audit_lines_lost"} > 0
         for: 0m

@@ -25,11 +25,6 @@ auto largest_of(const Range& all, size_t limit, Key key) {
 
 void write_share(json_writer& w, double share) { w.member("share", std::round(share * 1e5) / 1e5); }
 
-void write_recent_load(json_writer& w, const observe::busy_snapshot::load& load) {
-  write_share(w, load.share);
-  w.member("msgs_per_second", std::round(load.msgs_per_second));
-}
-
 void write_actor_names(json_writer& w, const observe::actor_facts& facts) {
   w.member("kind", facts.kind);
   w.member("name", facts.name);
@@ -50,6 +45,12 @@ void write_actor(json_writer& w, const observe::actor_snapshot& a,
   if (a.longest_turn) w.member("longest_turn", format_span(*a.longest_turn));
   for (size_t i = 0; a.longest_turn && i < busy.reactors.size(); ++i)
     if (a.name == "reactor " + std::to_string(i)) write_turn_actor(w, busy.reactors[i].longest);
+  if (a.lane) {
+    w.member("jobs", a.lane->running);
+    w.member("failures", a.lane->failed + a.lane->refused);
+    w.member_if("oldest_job", a.lane->oldest_job);
+    if (a.lane->running > 0) w.member("oldest_job_age", format_span(a.lane->oldest_age));
+  }
   if (a.link) {
     w.member_if("rid", a.link->rid);
     w.member("rtt", format_rtt(a.link->rtt));
@@ -82,7 +83,8 @@ void write_busy(json_writer& w, const observe::busy_snapshot& busy) {
     w.begin_object();
     write_actor_names(w, one->facts);
     w.member("reactor", uint64_t{one->reactor});
-    write_recent_load(w, one->recent);
+    write_share(w, one->recent.share);
+    w.member("msgs_per_second", std::round(one->recent.msgs_per_second));
     w.member("queued_msgs", one->facts.queued_msgs);
     w.member("queued_bytes", one->facts.queued_bytes);
     w.end_object();
@@ -91,11 +93,11 @@ void write_busy(json_writer& w, const observe::busy_snapshot& busy) {
   w.key("accounts");
   w.begin_array();
   for (const auto* one :
-       largest_of(busy.accounts, max_rows, [](auto& a) { return a.second.recent.share; })) {
-    if (one->second.recent.share == 0) break;
+       largest_of(busy.accounts, max_rows, [](auto& a) { return a.second.share; })) {
+    if (one->second.share == 0) break;
     w.begin_object();
     w.member("account", one->first);
-    write_recent_load(w, one->second.recent);
+    write_share(w, one->second.share);
     w.end_object();
   }
   w.end_array();

@@ -5,6 +5,9 @@ namespace troupe::http {
 constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{{
     {"unresponsive", "critical", "",
      "Check the load of the machine and its disk. /stacksz shows what each thread does."},
+    {"stuck_job", "critical", "",
+     "Check the disk or the service that the job waits for. The lane goes on by itself once that "
+     "answers. /stacksz shows where its thread waits."},
     {"certificate_expired", "critical", "",
      "Replace the file with a renewed certificate, then run `troupe reload`."},
     {"operator_expired", "critical", "",
@@ -183,6 +186,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"actor_restarted", "warning", "restarts",
      "Read the log around that time. Report it as a defect unless the machine ran out of a "
      "resource."},
+    {"job_failed", "warning", "jobs",
+     "After a refusal, lower the load or raise the limit of threads. Report an exception as a "
+     "defect unless the machine ran out of memory."},
     {"audit_lines_lost", "warning", "lines lost",
      "Free space on the disk of the audit file, or move the file to a faster one and reload."},
     {"log_lines_lost", "warning", "lines lost",

@@ -14,6 +14,7 @@ namespace troupe::http {
 /// In the order in which they are shown: critical ones first, causes before their effects.
 enum class problem_kind : uint8_t {
   unresponsive,
+  stuck_job,
   certificate_expired,
   operator_expired,
   storage_full,
@@ -77,6 +78,7 @@ enum class problem_kind : uint8_t {
   mqtt_store,
   descriptors_low,
   actor_restarted,
+  job_failed,
   audit_lines_lost,
   log_lines_lost,
 };

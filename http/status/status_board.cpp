@@ -107,7 +107,7 @@ status_board::samples_of(const stream_history::stream_name& stream) const {
 
 std::chrono::nanoseconds status_board::reuse_time(const survey& taken) {
   using namespace std::chrono_literals;
-  if (!taken.failure.empty()) return survey_interval;
+  if (!taken.failure.empty()) return 1s;
   const uint64_t assets = taken.streams + taken.consumers + taken.links.size();
   const std::chrono::nanoseconds time = 500us * taken.process.descriptors + 5ms * assets;
   return time < 250ms ? 0ns : std::min<std::chrono::nanoseconds>(time, survey_interval);
@@ -115,6 +115,7 @@ std::chrono::nanoseconds status_board::reuse_time(const survey& taken) {
 
 std::chrono::nanoseconds pause_after(const survey& taken) {
   using namespace std::chrono_literals;
+  if (!taken.failure.empty()) return 1s;
   return std::clamp<std::chrono::nanoseconds>(5ms * taken.streams, survey_interval, 1min);
 }
 
@@ -131,14 +132,19 @@ std::shared_ptr<const node_status> status_board::current(observe::wall_time now)
   next->evidence.jetstream = nullptr;
   next->evidence.actors = {};
   fresh_until_ = std::chrono::steady_clock::now() + reuse_time(next->evidence);
+  if (!next->evidence.failure.empty()) on_failure();
   const std::lock_guard figures_lock(figures_mutex_);
   return latest_ = std::move(next);
 }
 
-std::shared_ptr<const node_status> status_board::for_scrape(observe::wall_time now) {
-  if (const std::lock_guard lock(figures_mutex_); latest_ && !latest_->evidence.failure.empty())
-    return latest_;
-  return current(now);
+std::shared_ptr<const node_status> status_board::last_if_failed() const {
+  const std::lock_guard lock(figures_mutex_);
+  return latest_ && !latest_->evidence.failure.empty() ? latest_ : nullptr;
+}
+
+std::shared_ptr<const node_status> status_board::for_viewer(observe::wall_time now) {
+  const auto failed = last_if_failed();
+  return failed ? failed : current(now);
 }
 
 } // namespace troupe::http

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -37,8 +38,12 @@ public:
   /// A survey is reused for a time that grows with the node, up to `survey_interval`, so its cost
   /// does not depend on the number of viewers.
   std::shared_ptr<const node_status> current(observe::wall_time now);
+  /// Returns the last survey if a part of the node did not answer it; otherwise nullptr.
+  std::shared_ptr<const node_status> last_if_failed() const;
   /// Like `current`, but leaves it to the periodic survey to wait for a node that does not answer.
-  std::shared_ptr<const node_status> for_scrape(observe::wall_time now);
+  std::shared_ptr<const node_status> for_viewer(observe::wall_time now);
+  /// Asks for the next periodic survey after a failed one. Set it before the first survey.
+  std::function<void()> on_failure = [] {};
   /// These three do not wait for a survey.
   std::deque<node_sample> node_history() const;
   std::deque<backlog_sample> backlog_of(const figure_history::consumer_name& consumer) const;

@@ -4,6 +4,7 @@
 #include <array>
 #include <span>
 
+#include "http/status/lane_status.hpp"
 #include "protocol/client/error_text.hpp"
 
 namespace troupe::http {
@@ -137,6 +138,7 @@ void write_status_metrics(metrics_writer& w, const node_status& status) {
   for (size_t i = 0; i < counts.size(); ++i)
     w.sample({{"kind", problem_kinds[i].name}, {"severity", problem_kinds[i].severity}}, counts[i]);
   write_process_metrics(w, status.evidence.process);
+  write_lane_metrics(w, status.evidence.process.lanes);
   write_backup_metrics(w, status.evidence);
   write_link_metrics(w, status.evidence.links);
 }

@@ -212,9 +212,9 @@ std::string busy_text(json_value s, size_t limit) {
                                                      : whole_at(a, "/queued_msgs"),
                       printable_at(a, "/account"), printable_at(a, "/kind"),
                       printable_at(a, "/name")});
-  text_rows accounts{{"CORE", "MSGS/S", "ACCOUNT"}};
+  text_rows accounts{std::vector<std::string>{"CORE", "ACCOUNT"}};
   for (const json_value a : s.at("/busy/accounts").items())
-    accounts.push_back({share(a), whole_at(a, "/msgs_per_second"), printable_at(a, "/account")});
+    accounts.push_back({share(a), printable_at(a, "/account")});
   for (text_rows* rows : {&actors, &accounts})
     rows->resize(std::min(rows->size(), limit + 1));
   std::string out = fmt::format("Reactors   {} of a core; longest turn {}", share(s["busy"]),

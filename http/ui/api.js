@@ -62,10 +62,11 @@ import { codeOf, send, textOf } from "./session.js";
  * @typedef {{messages: number, bytes: number, first_seq: number, last_seq: number, last_ts: string, consumer_count: number,
  *   num_subjects?: number, lost?: {msgs?: number[]}}} StreamState
  * @typedef {{name: string, kind: string, state: string, mailbox_depth: number, restarts: number, last_error?: string,
- *   reactor?: number, longest_turn?: string, longest_turn_actor?: ActorName, uptime: string, children?: Actor[]}} Actor
+ *   reactor?: number, longest_turn?: string, longest_turn_actor?: ActorName, uptime: string,
+ *   oldest_job?: string, oldest_job_age?: string, children?: Actor[]}} Actor
  * @typedef {{kind: string, name: string, account?: string}} ActorName
- * @typedef {{account?: string, share: number, msgs_per_second: number}} BusyAccount
- * @typedef {ActorName & BusyAccount & {queued_msgs: number, queued_bytes: number}} BusyActor
+ * @typedef {{account?: string, share: number}} BusyAccount
+ * @typedef {ActorName & BusyAccount & {msgs_per_second: number, queued_msgs: number, queued_bytes: number}} BusyActor
  * @typedef {{client_id: string, user?: string, connected: boolean, subscriptions: number, queued: number, in_flight: number,
  *   left?: string, expires?: string}} Session
  * @typedef {{connections: number, store_state?: string, reason?: string, retained_in_memory?: number, sessions: Session[],

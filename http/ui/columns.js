@@ -2,6 +2,7 @@
 import { assetOf, isFollower, isUnserved, leaderOf, originsOf } from "./api.js";
 import { bytes, count, duration, moment, percent, span, takenBy, whole } from "./format.js";
 import { sum } from "./rates.js";
+import { isAiling } from "./tree.js";
 
 /**
  * @import {Account, Backlog, Connection, Link, Origin, Peer, Replica, Route, Session, Stream, Subscription, Traffic} from "./api.js"
@@ -239,7 +240,6 @@ export const members = [
 export const busyAccounts = [
   { title: "Account", value: (a) => a.account, to: (a) => ["account", { acc: a.account }] },
   { title: "Share of a core", value: (a) => 100 * a.share, format: percent, hot: (a) => a.share > 0.8 },
-  { title: "Messages/s", value: (a) => a.msgs_per_second, format: count },
 ];
 
 /** @type {Column<import("./api.js").BusyActor>[]} */
@@ -247,6 +247,7 @@ export const busyActors = [
   { title: "Name", value: (a) => a.name, wrap: true },
   { title: "Kind", minor: true, value: (a) => a.kind },
   ...busyAccounts,
+  { title: "Messages/s", value: (a) => a.msgs_per_second, format: count },
   { title: "Queue", value: (a) => (a.queued_bytes > 0 ? bytes(a.queued_bytes) : a.queued_msgs), format: whole },
 ];
 
@@ -254,10 +255,11 @@ export const busyActors = [
 export const actors = [
   { title: "Name", value: (a) => a.label, tree: true, to: (a) => a.toggle !== undefined && ["actors", a.toggle] },
   { title: "Kind", minor: true, value: (a) => a.kind },
-  { title: "State", value: (a) => a.state, hot: (a) => a.state === "failed" },
+  { title: "State", value: (a) => a.state, hot: isAiling },
   { title: "Reactor", value: (a) => a.reactor },
   { title: "Longest turn", value: (a) => a.longest_turn && duration(a.longest_turn) + takenBy(a.longest_turn_actor), wrap: true },
   { title: "Mailbox", value: (a) => a.mailbox_depth, format: whole, hot: (a) => a.mailbox_depth > 1000 },
+  { title: "Oldest job", value: (a) => a.oldest_job && `${duration(a.oldest_job_age)}: ${a.oldest_job}`, wrap: true },
   { title: "Restarts", value: (a) => a.restarts, format: whole, hot: (a) => a.restarts },
   { title: "Last error", value: (a) => a.last_error, wrap: true },
   { title: "Up", value: (a) => duration(a.uptime) },

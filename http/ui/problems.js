@@ -30,6 +30,7 @@ function linksOf(p) {
     p.link && link(`link ${shortKey(p.link)}`, "link", { name: p.link }),
     p.account && link(`account ${shortKey(p.account)}`, "account", { acc: p.account }),
     p.kind.startsWith("storage") && link("largest streams", "streams", { acc: p.account }),
+    ["stuck_job", "job_failed"].includes(p.kind) && link("lanes", "actors", {}),
     p.kind === "actor_restarted" && link("actors", "actors", { sort: "Restarts" }),
   ].filter(Boolean);
   return links.length > 0 && el("span", {}, ...links);

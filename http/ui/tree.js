@@ -8,6 +8,9 @@ import { whole } from "./format.js";
 
 const mostUnfolded = 12;
 
+/** @param {Actor} actor */
+export const isAiling = (actor) => ["failed", "stuck"].includes(actor.state);
+
 /** With all below it. @param {Actor} actor @returns {Actor[]} */
 export const flattened = (actor) => [actor, ...(actor.children ?? []).flatMap(flattened)];
 
@@ -29,7 +32,7 @@ export function treeRows(root, params) {
   function add(actor, path, stem, indent) {
     const { children = [] } = actor;
     const below = flattened(actor).slice(1);
-    const usual = !path || children.length <= mostUnfolded || below.some((a) => a.restarts > 0 || a.state === "failed");
+    const usual = !path || children.length <= mostUnfolded || below.some((a) => a.restarts > 0 || isAiling(a));
     const isOpen = usual !== toggled.includes(path);
     if (children.length === 0) {
       rows.push({ ...actor, label: stem + actor.name });

@@ -39,7 +39,7 @@ TEST_CASE("busy core: shares and rates expire, and an account's total stays") {
   REQUIRE(seen.actors.size() == 2);
   CHECK(seen.actors[0].recent.share == 0.25);
   CHECK(seen.actors[0].recent.msgs_per_second == 100);
-  CHECK(seen.accounts["A"].recent.share == 0.75);
+  CHECK(seen.accounts["A"].share == 0.75);
   seen = busy_at(core, 107s);
   CHECK(seen.actors.empty());
   CHECK(seen.accounts["A"].total == 3s);

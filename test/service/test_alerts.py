@@ -22,6 +22,7 @@ from harness.replica_case import ON, ReplicaCase  # noqa: E402
 from harness.server import Timeout  # noqa: E402
 from prometheus import Prometheus, instance  # noqa: E402
 from test_replicas_old_store import await_witness, put_back  # noqa: E402
+from test_stuck_jobs import order  # noqa: E402
 from test_supervision import BUDGET, FLAG, await_row, fail  # noqa: E402
 
 FIRING = 'ALERTS{severity="critical", alertstate="firing"}'
@@ -95,6 +96,11 @@ class Faults(ReplicaCase):
         server = self.trio()[0].server
         self.enterContext(hung_reactors(server))
         return {"TroupeUnresponsive": server}
+
+    def fault_disk_hangs(self) -> Alerts:
+        server = self.trio()[0].server
+        order(server, "raft-log", "--hang")
+        return {"TroupeStuckJob": server}
 
     def fault_meta_keeps_failing(self) -> Alerts:
         return {"TroupeMetaFailed": self.exhaust_restarts(self.trio()[0].server, "meta")}

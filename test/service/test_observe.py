@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 import time
@@ -56,7 +57,11 @@ class Observe(StatusCase):
     def test_a_scrape_outlasts_hung_reactors(self) -> None:
         with hung_reactors(self.server):
             wait_until(lambda: metric(self.server, "troupe_problems", kind="unresponsive"), "the problem", 30)
+            for page in ("connz", "subsz", "accstatz", "actorz"):  # each would take half of a scrape's timeout
+                viewer = self.enterContext(socket.create_connection(("127.0.0.1", self.server.monitor_port)))
+                viewer.sendall(f"GET /{page} HTTP/1.0\r\n\r\n".encode())
             self.assertEqual(metric(self.server, "troupe_problems", kind="login_failed"), 1)
+            self.problem(self.server, "unresponsive")
         wait_until(lambda: not metric(self.server, "troupe_problems", kind="unresponsive"), "the next survey", 60)
         self.assertEqual(metric(self.server, "troupe_account_connections", account="SHOP"), 1)
 

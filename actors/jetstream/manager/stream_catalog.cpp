@@ -139,7 +139,8 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
   std::vector<stream_handle> asked;
   std::vector<std::size_t> owners; // of each asked stream, in all.accounts
   // A survey has to end within the 10 s of a scrape, and comes here twice.
-  std::unique_lock lock(mutex, std::chrono::seconds(4));
+  // The thread sanitizer knows timed locks only by the system clock.
+  std::unique_lock lock(mutex, std::chrono::system_clock::now() + std::chrono::seconds(4));
   if (!lock) return error{errc::unavailable, "the JetStream manager did not answer in time"};
   all.options = options;
   all.options.key = all.options.prev_key = "";

@@ -413,8 +413,12 @@ void stream_actor::compact() {
     send_outcome(to, {compaction_ended{copy, how}});
   };
   life_.begin_compaction();
-  work_lane& lane = *(is_in_memory() ? tools.memory_compactors : tools.compactors);
-  if (const auto taken = lane.try_run(turns_.job(run)); !taken) take(compaction_ended{copy, taken});
+  // The stream does not need the copy, and a restart would empty a memory stream.
+  const auto discard = [copy, to = address()](const error& why) {
+    send_outcome(to, {compaction_ended{copy, why}});
+  };
+  (is_in_memory() ? tools.memory_compactors : tools.compactors)
+      ->run({owner_of(setup_), run, discard});
 }
 
 void stream_actor::take(const compaction_ended& what) {
