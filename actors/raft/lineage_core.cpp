@@ -3,6 +3,13 @@
 #include <algorithm>
 
 namespace troupe::raft {
+namespace {
+
+void drop_stranger_flags(std::vector<peer_mark>& peers) {
+  std::erase_if(peers, [](const peer_mark& one) { return one.mark.run == 0; });
+}
+
+} // namespace
 
 lineage_core::lineage_core(lineage_record stored, store_mark found, std::set<group_id> groups)
     : record_(std::move(stored)), unsettled_(std::move(groups)), is_new_(record_.runs.empty()) {
@@ -29,8 +36,7 @@ bool lineage_core::has_reached(store_mark mark, std::uint64_t frames) const {
 bool lineage_core::may_be_of_replaced_disk(store_mark mark, node_id witness) const {
   const std::uint64_t first = record_.runs.front().run, tag = record_.runs.back().run % store_tags;
   return first != 0 && first % store_tags == tag && mark.run % store_tags != tag
-         && (strangers_.contains(witness)
-             || std::ranges::count(record_.peers, witness, &peer_mark::node) == 0);
+         && std::ranges::count(record_.peers, witness, &peer_mark::node) != 1;
 }
 
 bool lineage_core::on_beat(const beat& from, const beat& own, std::uint64_t frames) {
@@ -40,11 +46,13 @@ bool lineage_core::on_beat(const beat& from, const beat& own, std::uint64_t fram
   const bool is_behind = seen != from.peer_stores.end() && !has_reached(seen->mark, frames);
   const bool is_unproven =
       is_behind && !is_new_ && may_be_of_replaced_disk(seen->mark, from.sender);
-  if (is_unproven && strangers_.size() < most_peers) strangers_.insert(from.sender);
   // A peer that hears this node has compared its store with the mark that is replaced here.
   if (is_member && from.store.run != 0 && std::ranges::count(from.hears, own.start) != 0)
     remember(from.sender, from.store);
   if (!is_behind) return false;
+  if (is_unproven && !may_be_of_replaced_disk(seen->mark, from.sender)
+      && record_.peers.size() < most_peers)
+    record_.peers.push_back({from.sender, {}}); // it has just been remembered
   unknown_run_ = std::max(unknown_run_, seen->mark.run);
   is_old_ = !is_new_;
   const bool is_news = is_old_ && !is_unproven && !std::exchange(is_proven_old_, true);
@@ -65,6 +73,7 @@ void lineage_core::remember(node_id peer, store_mark mark) {
 
 void lineage_core::fill(beat& own, std::uint64_t frames) const {
   own.peer_stores = record_.peers;
+  drop_stranger_flags(own.peer_stores);
   if (unknown_run_ == 0 && saved_.runs == record_.runs)
     own.store = {record_.runs.back().run, frames};
 }
@@ -77,6 +86,7 @@ void lineage_core::settle(group_id group) {
 void lineage_core::begin_anew() {
   const std::uint64_t last = std::max(record_.runs.back().run, unknown_run_);
   record_.runs.assign(1, {first_run_from(last + 1), 0});
+  drop_stranger_flags(record_.peers);
   unknown_run_ = 0;
   is_urgent_ = true;
 }

@@ -24,6 +24,7 @@ namespace troupe::raft {
 /// The content of the file `peers`.
 struct lineage_record {
   std::vector<store_mark> runs; // rising, each with the frames at its end
+  /// A second, empty mark flags a peer that knew another disk of this node when they first met.
   std::vector<peer_mark> peers;
   bool operator==(const lineage_record&) const = default;
 };
@@ -70,8 +71,6 @@ private:
 
   lineage_record record_, saved_;
   std::set<group_id> unsettled_;
-  std::set<node_id>
-      strangers_; // peers first met in this run, with a mark that may be another disk's
   std::uint64_t unknown_run_ = 0; // the highest in a mark that it has not reached
   bool is_new_, is_old_ = false, is_proven_old_ = false, is_urgent_ = false;
 };

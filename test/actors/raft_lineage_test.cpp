@@ -116,10 +116,13 @@ TEST_CASE("lineage: a new disk whose clock is behind restarts before it meets a 
   const lineage_record copy = f.core.record();
   restart(run_at(310, 99));
   SECTION("the mark of the replaced disk raises no alarm") {
-    CHECK_FALSE(f.hears_of(other_disk));
-    CHECK_FALSE(f.hears_of(other_disk));
-    CHECK(f.core.must_doubt(meta_group));
-    CHECK(f.told().peer_stores.size() == 1); // it is that peer's witness all the same
+    for (const std::uint64_t time : {320U, 330U}) {
+      restart(run_at(time, 55));
+      CHECK_FALSE(f.hears_of(other_disk));
+      CHECK_FALSE(f.hears_of(other_disk));
+      CHECK(f.core.must_doubt(meta_group));
+      CHECK(f.told().peer_stores.size() == 1); // it is that peer's witness all the same
+    }
     f.core.settle(meta_group);
     CHECK_FALSE(f.hears_of(other_disk));
     CHECK(f.told().peer_stores.size() == 1);
