@@ -186,6 +186,13 @@ bool waits_for_other_servers(const route& page, const query& params) {
   return options && options->peers;
 }
 
+/// In a hang, the pages that wait for the silent part must not hold up those that report it.
+bool waits_in_hang(const route& page, const query& params) {
+  if (page.serve != healthz) return page.serve != nullptr && page.serve != statusz && page.serve != stacksz;
+  const auto asked = parse_healthz(params);
+  return asked && (asked->details || !asked->consumer.empty());
+}
+
 constexpr route routes[] = {
     {"/varz", "/varz", varz},
     {"/connz", "/connz", connz},
@@ -255,10 +262,8 @@ response router::handle(std::string_view target, std::string_view accept) {
                             [&](auto& r) { return r.path == path; });
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
-  // In a hang, the pages that wait for the silent part must not hold up those that report it.
-  const bool reports_hang = !found->serve || found->serve == healthz || found->serve == statusz || found->serve == stacksz;
-  const bool may_hang = !reports_hang && pages_.board().last_if_failed();
-  if (lane_ != nullptr && (may_hang || waits_for_other_servers(*found, parsed->params)))
+  const auto waits = pages_.board().last_if_failed() ? waits_in_hang : waits_for_other_servers;
+  if (lane_ != nullptr && waits(*found, parsed->params))
     return render_later(lane_, [found, from = &pages_, params = parsed->params] {
       return found->serve(*from, params);
     });

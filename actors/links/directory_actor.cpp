@@ -37,7 +37,7 @@ directory_actor::behavior_type directory_actor::make_behavior() {
         return std::make_shared<interest_report>(report(wanted));
       },
       [this](const describe_query&) {
-        const auto answer = make_response_promise<actor_report_ptr>();
+        auto answer = make_response_promise<actor_report_ptr>();
         put_off(answer);
         return answer;
       },
@@ -49,7 +49,7 @@ void directory_actor::on_exit() {
   while (!proxies_.empty())
     apply(link_detached{proxies_.begin()->first});
   for (order& last : std::exchange(orders_, {}))
-    if (const auto* answer = std::get_if<report_promise>(&last)) apply(*answer);
+    if (auto* answer = std::get_if<report_promise>(&last)) answer->deliver(describe());
   directory_ = nullptr;
 }
 

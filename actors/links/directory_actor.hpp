@@ -54,7 +54,10 @@ private:
   void apply(const interest_repeated& what);
   void apply(const link_fence& what);
   void apply(const link_detached& what);
-  void apply(report_promise answer) { answer.deliver(describe()); }
+  void apply(report_promise answer) {
+    home().publish_now();
+    answer.deliver(describe());
+  }
   void on_settled();
   interest_report report(const interest_slice& wanted) const;
   actor_report_ptr describe();

@@ -43,9 +43,9 @@ void problem_history::resolve(problem ended) {
 
 std::vector<problem> problem_history::update(std::vector<finding> findings, bool complete,
                                              wall_time now) {
-  // The reports of events come from the process itself and are always complete.
+  // The reports of events and lanes come from the process itself and are always complete.
   for (auto& [key, e] : entries_)
-    if (complete || e.latest.count > 0) e.found = false;
+    if (complete || e.latest.count > 0 || e.latest.kind == problem_kind::stuck_job) e.found = false;
   for (finding& f : findings) {
     const auto [it, is_new] = entries_.try_emplace(std::string(info_of(f.kind).name) + '\0'
                                                    + f.title + '\0' + f.account + '\0' + f.variant);

@@ -41,7 +41,7 @@ struct calling_node final : raft::raft_port {
   std::vector<call_message> sent;
   std::int64_t served = 0, answered = 0;
   cluster_tools tools;
-  meta_context context{tools, *this, nullptr, [] {}, nullptr, nullptr, nullptr};
+  meta_context context{tools, *this, nullptr, [] {}, nullptr, nullptr, nullptr, nullptr};
   call_port calls{context,
                   [this](raft::node_id, const call_body&, const call_port::on_reply&) { ++served; },
                   nullptr};

@@ -57,11 +57,11 @@ class Observe(StatusCase):
     def test_a_scrape_outlasts_hung_reactors(self) -> None:
         with hung_reactors(self.server):
             wait_until(lambda: metric(self.server, "troupe_problems", kind="unresponsive"), "the problem", 30)
-            for page in ("connz", "subsz", "accstatz", "actorz"):  # each would take half of a scrape's timeout
+            for page in ("connz", "subsz", "accstatz", "actorz", "healthz?details=true") * 6:  # each waits for seconds
                 viewer = self.enterContext(socket.create_connection(("127.0.0.1", self.server.monitor_port)))
                 viewer.sendall(f"GET /{page} HTTP/1.0\r\n\r\n".encode())
             self.assertEqual(metric(self.server, "troupe_problems", kind="login_failed"), 1)
-            self.problem(self.server, "unresponsive")
+            self.assertIn("unresponsive", str(self.server.json("/statusz?peers=1")["problems"]))
         wait_until(lambda: not metric(self.server, "troupe_problems", kind="unresponsive"), "the next survey", 60)
         self.assertEqual(metric(self.server, "troupe_account_connections", account="SHOP"), 1)
 

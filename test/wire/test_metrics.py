@@ -5,7 +5,7 @@ import re
 import unittest
 from pathlib import Path
 
-from harness import WireCase, msg, pub, wait_until
+from harness import Server, WireCase, msg, pub, wait_until
 from harness.cluster_case import cluster_url
 from harness.openmetrics import Malformed, parse
 from harness.server import free_port, is_troupe
@@ -103,7 +103,8 @@ class Metrics(WireCase):
                 ("route", f'cluster {{ name: c, listen: "{route}" }}', f'cluster {{ name: c, listen: "127.0.0.1:-1", routes: ["nats://{route}"] }}'),
                 ("leafnode", f'leafnodes {{ listen: "{leaf}" }}', f'leafnodes {{ remotes: [{{url: "nats://{leaf}"}}] }}'),
                 ("gateway", f'gateway {{ name: w, listen: "{west}", {gateways} }}', f'gateway {{ name: e, listen: "{east}", {gateways} }}')):
-            peer = self.start(config="server_name: peer\n" + there)
+            peer = Server(config="server_name: peer\n" + there)
+            self.addCleanup(peer.kill)
             self.client(peer).send("SUB a 1\r\n").fence()
             self.server = self.start(config=here, monitor=True)
             writer = self.client()

@@ -76,6 +76,8 @@ class StuckJobs(StatusCase):
         self.assertEqual(sample(self.server, "failed_jobs_total", "commit"), 1)
 
     def test_a_stop_ends_an_injected_hang(self) -> None:
+        self.server = doomed(self, ON)
+        Caller(self, self.server).create("ORDERS", subjects=["ORDERS"])
         client = self.hang_a_write()
         self.server.stop()
         self.assertRegex(client.read_op(), rb'"seq": ?1')
