@@ -29,6 +29,7 @@
 #include "protocol/auth/nkey.hpp"
 #include "storage/files/posix_file_system.hpp"
 #include "storage/files/sync_meter.hpp"
+#include "storage/files/thread_progress.hpp"
 #include "storage/tools/import_record.hpp"
 
 namespace troupe {
@@ -305,6 +306,9 @@ void order_manager(caf::actor_system& system, const jetstream::manager_handle& m
   caf::scoped_actor self{system};
   auto answer = self->request(manager, patience, std::move(order));
   yield_until_answered(self, 1);
+  // The manager may open a large store. If it hangs, its own lanes show that.
+  while (!self->await_data(std::chrono::high_resolution_clock::now() + std::chrono::seconds(1)))
+    storage::note_progress();
   answer.receive([](jetstream::order_done) {}, [](const caf::error&) {});
 }
 

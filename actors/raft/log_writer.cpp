@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "actors/reactor/reactor.hpp"
-#include "protocol/exception_text.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::raft {
@@ -155,19 +154,22 @@ void log_writer::commit_here(const std::function<void()>& then) {
     --callers_;
     schedule(std::move(lock));
   });
+  const running_job running("raft-log"); // all writes wait for this thread
   commit_waiting();
   then();
 }
 
 void log_writer::commit_waiting() {
-  // The next holder of `commit_mutex_` must not append the same writes again.
+  // The next holder of `commit_mutex_` then appends nothing, and fails the unanswered writes.
   rollback fail([this] {
-    taken_ = {};
     const std::lock_guard lock{mutex_};
     if (!failure_) failure_ = error{errc::io_failed, "an exception"};
   });
   {
     const std::lock_guard lock{mutex_};
+    const std::size_t all = taken_.writes.size() + submitted_.writes.size();
+    taken_.writes.reserve(all); // so that no move throws
+    taken_.callbacks.reserve(all);
     std::ranges::move(submitted_.writes, std::back_inserter(taken_.writes));
     std::ranges::move(submitted_.callbacks, std::back_inserter(taken_.callbacks));
     lane_board::add_waiting("raft-log", -std::ssize(submitted_.writes));
@@ -185,7 +187,7 @@ void log_writer::commit_waiting() {
     }
     for (const std::size_t end = finished + count; finished < end; ++finished) {
       write_calls& calls = taken_.callbacks[finished];
-      if (calls.done) calls.done(how);
+      if (calls.done) std::exchange(calls.done, {})(how);
       if (calls.synced && how) after_sync_[taken_.writes[finished].group] = std::move(calls.synced);
     }
     announce_sync();
@@ -214,7 +216,7 @@ result<void> log_writer::watched(const std::function<result<void>()>& work) {
   try {
     how = work();
   } catch (...) {
-    how = error{errc::io_failed, exception_text(std::current_exception())};
+    how = error{errc::io_failed, lane_board::note_exception("raft-log").context};
   }
   lock.lock();
   if (storage::is_no_space(how)) return how;

@@ -45,7 +45,8 @@ nanos stuck_at(const lane_spec& lane, nanos progress) {
 } // namespace
 
 running_job::running_job(lane_id lane, const job_owner* owner)
-    : lane_(lane), began_(steady_now()), progress_(began_), owner_(owner) {
+    : lane_(lane), began_(steady_now()), progress_(began_),
+      outer_progress_(storage::thread_progress), owner_(owner) {
   lane_record& record = lane_records[lane_.index];
   const std::lock_guard lock(record.mutex);
   record.running.push_back(this);
@@ -55,7 +56,8 @@ running_job::running_job(lane_id lane, const job_owner* owner)
 }
 
 running_job::~running_job() {
-  storage::thread_progress = nullptr;
+  storage::thread_progress = outer_progress_;
+  storage::note_progress();
   lane_record& record = lane_records[lane_.index];
   const std::lock_guard lock(record.mutex);
   std::erase(record.running, this);
@@ -79,13 +81,15 @@ void running_job::obey_fault(const std::atomic<bool>& stopping) const {
     throw injected_failure();
 }
 
-error running_job::note_exception() const {
+error running_job::note_exception() const { return lane_board::note_exception(lane_, owner_); }
+
+error lane_board::note_exception(lane_id lane, const job_owner* owner) {
   error why{errc::unavailable, exception_text(std::current_exception()).substr(0, 512)};
-  lane_record& record = lane_records[lane_.index];
+  lane_record& record = lane_records[lane.index];
   const std::lock_guard lock(record.mutex);
   ++record.totals.failed;
-  record.totals.last_error = describe_job(lane_.spec(), owner_) + " has thrown: " + why.context;
-  log::error("Lane {}: {}", lane_.spec().name, record.totals.last_error);
+  record.totals.last_error = describe_job(lane.spec(), owner) + " has thrown: " + why.context;
+  log::error("Lane {}: {}", lane.spec().name, record.totals.last_error);
   return why;
 }
 

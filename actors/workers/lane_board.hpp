@@ -18,7 +18,8 @@ namespace troupe {
 
 using observe::job_owner;
 
-/// Shows this thread's job on the board while it lives. Owners have to outlive their use here.
+/// Shows this thread's job on the board while it lives, also within another job. Owners have to
+/// outlive their use here.
 class running_job {
 public:
   explicit running_job(lane_id lane, const job_owner* owner = nullptr);
@@ -30,7 +31,7 @@ public:
   void switch_to(const job_owner* owner);
   /// Hangs or throws if `troupe fail` has ordered that. `stopping` ends a hang.
   void obey_fault(const std::atomic<bool>& stopping = false) const;
-  /// Logs and counts the exception that is being handled, and returns it as an error.
+  /// Reports the exception that is being handled as this job's, and returns it as an error.
   error note_exception() const;
   /// Runs a step whose exception has no owner to go to.
   void contain(const auto& step) const {
@@ -46,9 +47,10 @@ private:
 
   const lane_id lane_;
   const std::chrono::nanoseconds began_;
-  std::atomic<std::chrono::nanoseconds> progress_;
-  const job_owner* owner_; // these two under the lane's lock
-  bool is_logged_ = false; // as stuck
+  mutable std::atomic<std::chrono::nanoseconds> progress_; // written through `thread_progress`
+  std::atomic<std::chrono::nanoseconds>* const outer_progress_;
+  const job_owner* owner_;         // these two under the lane's lock
+  mutable bool is_logged_ = false; // as stuck
 };
 
 enum class lane_fault : uint8_t { none, hang, throw_once };
@@ -59,6 +61,8 @@ struct lane_board {
   static void add_waiting(lane_id lane, int64_t jobs);
   /// Counts a refused job, and logs it at a bounded rate.
   static void note_refusal(lane_id lane, const job_owner& owner, const error& why);
+  /// Logs and counts the exception that is being handled, and returns it as an error.
+  static error note_exception(lane_id lane, const job_owner* owner = nullptr);
 
   /// Returns all lanes, in the order of the table.
   static std::vector<observe::lane_snapshot> report(nanos now);

@@ -1,5 +1,6 @@
 #include <atomic>
 #include <future>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <vector>
@@ -113,6 +114,8 @@ TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: a write waits for room", "[
 
 TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: no write succeeds after an exception",
                  "[log]") {
+  const auto failed_jobs = [] { return lane_board::report({})[lane_id("raft-log").index].failed; };
+  const uint64_t failed_before = failed_jobs();
   files.throw_at = files.calls();
   std::vector<bool> answers;
   for (uint64_t i = 1; i <= 3; ++i) {
@@ -121,6 +124,26 @@ TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: no write succeeds after an 
   }
   CHECK(answers == std::vector<bool>(3, false));
   CHECK(writer->health().failure == "thrown by the disk");
+  CHECK(failed_jobs() == failed_before + 1);
+}
+
+TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: the writes behind one that throws get answers",
+                 "[log]") {
+  std::promise<void> has_thrown;
+  std::atomic<int> throws = 0;
+  std::vector<bool> answers;
+  // One round takes both.
+  writer->write(write_of_entry(1, 1), [&](const result<void>&) {
+    writer->write(write_of_entry(1, 2), [&](const result<void>&) {
+      if (++throws == 1) has_thrown.set_value();
+      throw std::runtime_error("broken");
+    });
+    writer->write(write_of_entry(2, 1), [&](const result<void>& how) { answers.push_back(!!how); });
+  });
+  has_thrown.get_future().get();
+  writer->stop();
+  CHECK(throws == 1);
+  CHECK(answers == std::vector<bool>{false});
 }
 
 TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: a failure answers all writes", "[log]") {

@@ -155,11 +155,13 @@ TEST_CASE("disk chores: a full disk is tried each second, and an idle small stor
   const disk_chores::time_point start{1h};
   files.space = 1000;
   chores.after_commit(start);
-  chores.advance(start);
+  chores.tend_journal(start);
+  chores.tend_reserve(start);
   CHECK(reserve.is_full());
   files.space = ~std::uint64_t{0};
   REQUIRE(chores.next_due() == start + 1s);
-  chores.advance(chores.next_due());
+  chores.tend_journal(chores.next_due());
+  chores.tend_reserve(chores.next_due());
   CHECK_FALSE(reserve.is_full());
   CHECK(chores.next_due() == disk_chores::time_point::max());
 }

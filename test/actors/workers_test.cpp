@@ -80,6 +80,16 @@ TEST_CASE("lanes: a long job that makes progress is old but not stuck, and hides
   CHECK(state_of("stream-files", later).running == 2);
 }
 
+TEST_CASE("lanes: a job makes progress again after a job within it") {
+  const running_job outer("manager");
+  const auto* const progress = storage::thread_progress;
+  *storage::thread_progress = steady_now() - 1h;
+  CHECK(state_of("manager").stuck == 1);
+  run_job("stream-files", {{}, [&] { CHECK(storage::thread_progress != progress); }, {}});
+  CHECK(storage::thread_progress == progress);
+  CHECK(state_of("manager").stuck == 0);
+}
+
 TEST_CASE("lanes: a full lane refuses the owner that filled it, and takes another's job") {
   const uint64_t refused = state_of("redrive").refused;
   std::latch begun(2), go(1), done(5);

@@ -88,7 +88,7 @@ class OneServer(LaneCase, StreamCase):
 
         # A fast disk can finish the system's read-ahead in time, so a read may need no job.
         self.held(lambda: self.eventually(lambda: read()["message"] and is_held.is_set(), "a held read"), S, meanwhile=is_held.set)
-        self.thrown(lambda: self.await_row(lambda row: row["failures"] or not read()["message"], "a failed read"), S)  # answered after the restart
+        self.thrown(lambda: self.await_row(lambda row: row["failures"] or not read()["message"], "a failed read"), S)  # answered after a pause
         self.assertIn("message", read())
         self.assertEqual(len(a.bodies()), 40)
 

@@ -86,10 +86,11 @@ std::chrono::nanoseconds commit_thread::step() {
   const disk_chores::time_point now{steady_now()};
   if (!taken_.empty()) running.contain([&] { chores_.after_commit(now); });
   try {
-    chores_.advance(now);
+    chores_.tend_journal(now);
   } catch (...) {
     journal_.give_up(running.note_exception().context);
   }
+  running.contain([&] { chores_.tend_reserve(now); });
   taken_.clear();
   lock.lock();
   done_ = last;

@@ -20,11 +20,14 @@ void disk_chores::after_commit(time_point now) {
   reserve_.grow(space_.taken_bytes());
 }
 
-void disk_chores::advance(time_point now) {
+void disk_chores::tend_journal(time_point now) {
   if (now >= idle_at_ && !journal_.retire_some(files_per_idle_step)) idle_at_ = time_point::max();
+  if (now >= check_at_ && (journal_.is_distrusted() || reserve_.is_full())) (void)journal_.clear();
+}
+
+void disk_chores::tend_reserve(time_point now) {
   if (now >= check_at_) {
     check_at_ = now + check_disk_every;
-    if (journal_.is_distrusted() || reserve_.is_full()) (void)journal_.clear();
     report();
     reserve_.recover(space_.taken_bytes());
     reserve_.shrink(std::max(std::exchange(peak_bytes_, 0), space_.taken_bytes()));

@@ -21,8 +21,10 @@ public:
       : journal_(journal), reserve_(reserve), space_(space) {}
 
   void after_commit(time_point now);
-  /// One short step of the chores that are due.
-  void advance(time_point now);
+  /// Takes one short step of the journal's chores that are due.
+  void tend_journal(time_point now);
+  /// Sizes the spare file if that is due, and logs what has changed. It follows `tend_journal`.
+  void tend_reserve(time_point now);
   time_point next_due() const;
   /// Empties the journal. If that fails, the next start replays it.
   void finish();

@@ -64,7 +64,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         after_message();
       },
       [this](const job_done& job) {
-        turns_.on_job_done(job.id);
+        turns_.on_job_done(job);
         after_message();
       },
       [this](const job_failed& job) {
@@ -208,7 +208,7 @@ void stream_actor::fetch_first_time() {
   const auto first = core_->store().untimed_first();
   if (!first) return;
   const auto read = [fetch = core_->store().prefetch(*first)] { static_cast<void>(fetch()); };
-  fetches_first_time_ = turns_.elsewhere(*setup_.tools->readers, read, [this] {
+  fetches_first_time_ = turns_.fill_cache(read, [this] {
     fetches_first_time_ = false;
     // The cache may have dropped the record by the next report.
     if (life_.is_sound()) static_cast<void>(core_->store().untimed_first());

@@ -69,9 +69,10 @@ struct take_turn {};
 struct clock_changed {};
 
 enum class job_id : std::uint64_t {};
-/// A job of `stream_turns::elsewhere` has done its work.
+/// A job of `stream_turns` has ended, and the stream goes on.
 struct job_done {
   job_id id{};
+  bool has_thrown = false;
 };
 /// A job of this stream has thrown, which fails the stream.
 struct job_failed {

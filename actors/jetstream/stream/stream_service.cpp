@@ -393,8 +393,7 @@ void stream_service::advance_intake(std::int64_t now) {
   if (blocked_.intake || now < intake_->next_due()) return;
   // If the lane is full, the work stays due and the alarm tries again.
   if (blocking_work work = intake_->advance(now, commits_->after_messages()))
-    blocked_.intake = turns_.elsewhere(*setup_.tools->readers, std::move(work),
-                                       [this] { blocked_.intake = false; });
+    blocked_.intake = turns_.fill_cache(std::move(work), [this] { blocked_.intake = false; });
 }
 
 void stream_service::run_consumers(std::int64_t now) {

@@ -85,12 +85,22 @@ lane_job stream_turns::job(call work) const {
 }
 
 bool stream_turns::elsewhere(work_lane& lane, call work, call then) {
+  return start_job(lane, std::move(work), std::move(then), true);
+}
+
+bool stream_turns::fill_cache(call work, call then) {
+  return start_job(*setup_.tools->readers, std::move(work), std::move(then), false);
+}
+
+bool stream_turns::start_job(work_lane& lane, call work, call then, bool fails_stream) {
   const job_id id{++jobs_};
-  auto work_and_tell = [work = std::move(work), send = to_stream(), id] {
+  lane_job whole = job([work = std::move(work), send = to_stream(), id] {
     work();
     send(job_done{id});
-  };
-  if (!lane.try_run(job(std::move(work_and_tell)))) return false;
+  });
+  if (!fails_stream)
+    whole.on_failure = [send = to_stream(), id](const error&) { send(job_done{id, true}); };
+  if (!lane.try_run(std::move(whole))) return false;
   after_jobs_.emplace(id, std::move(then));
   return true;
 }
@@ -100,8 +110,11 @@ void stream_turns::run_eventually(const call& work) {
     after_pause([this, work] { run_eventually(work); });
 }
 
-void stream_turns::on_job_done(job_id id) {
-  if (const auto then = after_jobs_.extract(id)) then.mapped()();
+void stream_turns::on_job_done(const job_done& job) {
+  const auto then = after_jobs_.extract(job.id);
+  if (!then) return;
+  if (job.has_thrown) after_pause(std::move(then.mapped()));
+  else then.mapped()();
 }
 
 void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
@@ -112,7 +125,7 @@ void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq
     log::error("JetStream cannot read a message, and tries again: {}", how->error().context);
     after_pause(then);
   };
-  if (!elsewhere(*setup_.tools->readers, read, go_on)) after_pause(std::move(then));
+  if (!fill_cache(read, go_on)) after_pause(std::move(then));
 }
 
 void stream_turns::after_pause(call then) {

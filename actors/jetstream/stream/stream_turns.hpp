@@ -60,7 +60,10 @@ public:
   [[nodiscard]] bool elsewhere(work_lane& lane, call work, call then);
   /// Runs `work` in the lane of reads, after a pause if that lane is full.
   void run_eventually(const call& work);
-  void on_job_done(job_id id);
+  /// Like `elsewhere` in the lane of reads, for work that only fills a cache. An exception must not
+  /// empty a memory stream, so it only delays `then` by a pause.
+  [[nodiscard]] bool fill_cache(call work, call then);
+  void on_job_done(const job_done& job);
   /// Brings a message into the system's memory. If that fails, `then` comes after a pause.
   void read_elsewhere(const storage::stream_store& store, stream_seq seq, call then);
   weak_handle<stream_handle> to_stream() const { return {stream_->address()}; }
@@ -79,6 +82,7 @@ private:
   void at_turn_end() override;
   void end_turn();
   void after_pause(call then);
+  bool start_job(work_lane& lane, call work, call then, bool fails_stream);
 
   reactor& home_;
   caf::actor_control_block* stream_;
