@@ -189,13 +189,13 @@ result<std::string> pages::ipqueuesz(const ipqueuesz_options& options) {
 result<std::string> pages::actorz() {
   auto node = source_.node();
   if (!node) return node.error();
+  const observe::busy_snapshot busy = source_.busy(); // without the work for this page
   auto root = source_.actors(true);
   if (!root) return root.error();
   auto streams = source_.jetstream({jetstream_depth::consumers});
   if (!streams) streams = source_.jetstream({jetstream_depth::statuses}); // a reactor is stuck
   if (streams && *streams) root->children.push_back(stream_actors(**streams));
-  return render_actorz(*root, source_.busy(), streams ? streams->get() : nullptr, node->server_id,
-                       now_());
+  return render_actorz(*root, busy, streams ? streams->get() : nullptr, node->server_id, now_());
 }
 
 result<std::string> pages::statusz(const statusz_options& options) {
@@ -226,7 +226,8 @@ observe::health_snapshot pages::healthz(const health_request& request) {
   if (health.status_code != 200 || request.js_server_only || request.js_enabled || request.js_enabled_only)
     return health;
   if (source_.is_removed_from_jetstream()) add_removal_health(health, request);
-  if (const auto writes = check_write_lanes(lane_board::report(steady_now())); !writes)
+  if (const auto writes = check_write_lanes(lane_board::report(steady_now()));
+      !writes && !request.js_meta_only)
     add_stream_health(health, request, writes.error());
   const auto depth = request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;
   add_stream_health(health, request, source_.jetstream({depth, request.account, request.stream}));

@@ -188,9 +188,11 @@ bool waits_for_other_servers(const route& page, const query& params) {
 
 /// In a hang, the pages that wait for the silent part must not hold up those that report it.
 bool waits_in_hang(const route& page, const query& params) {
-  if (page.serve != healthz) return page.serve != nullptr && page.serve != statusz && page.serve != stacksz;
+  for (const auto never_waits : {statusz, stacksz, historyz, expvarz, ipqueuesz})
+    if (page.serve == never_waits) return false;
+  if (page.serve != healthz) return page.serve != nullptr;
   const auto asked = parse_healthz(params);
-  return asked && (asked->details || !asked->consumer.empty());
+  return asked && (asked->details || !asked->consumer.empty() || asked->leaf_remotes_connected);
 }
 
 constexpr route routes[] = {

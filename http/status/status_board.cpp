@@ -19,6 +19,12 @@ std::set<uint64_t> publishers_to_name(const std::vector<observe::connection_snap
   return cids;
 }
 
+/// Returns whether no viewer may get this survey any more. The periodic survey replaces a failed
+/// one within 11 s, unless its own lane is stuck or has no thread.
+bool has_expired(const node_status& status, observe::wall_time now) {
+  return now - status.evidence.at > 2 * survey_interval;
+}
+
 } // namespace
 
 survey status_board::take_survey(observe::wall_time now) {
@@ -121,7 +127,8 @@ std::chrono::nanoseconds pause_after(const survey& taken) {
 
 std::shared_ptr<const node_status> status_board::current(observe::wall_time now) {
   const std::lock_guard lock(mutex_);
-  if (latest_ && std::chrono::steady_clock::now() < fresh_until_) return latest_;
+  if (latest_ && std::chrono::steady_clock::now() < fresh_until_ && !has_expired(*latest_, now))
+    return latest_;
   auto next = std::make_shared<node_status>();
   next->evidence = take_survey(now);
   next->problems =
@@ -144,7 +151,8 @@ std::shared_ptr<const node_status> status_board::last_if_failed() const {
 
 std::shared_ptr<const node_status> status_board::for_viewer(observe::wall_time now) {
   const auto failed = last_if_failed();
-  return failed ? failed : current(now);
+  const auto is_survey_running = [this] { return !std::unique_lock(mutex_, std::try_to_lock); };
+  return failed && (!has_expired(*failed, now) || is_survey_running()) ? failed : current(now);
 }
 
 } // namespace troupe::http

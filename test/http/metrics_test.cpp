@@ -69,6 +69,19 @@ TEST_CASE("metrics: a scrape waits once for a part that does not answer", "[http
   CHECK(node.timeouts == 1);
 }
 
+TEST_CASE("metrics: a failed survey expires, also if no periodic one follows", "[http]") {
+  using namespace std::chrono_literals;
+  scraped_node node;
+  status_board& board = node.from.board();
+  const observe::wall_time began = fixed_now();
+  node.silent = "connections";
+  const auto failed = board.for_viewer(began);
+  REQUIRE_FALSE(failed->evidence.failure.empty());
+  node.silent.clear();
+  CHECK(board.for_viewer(began + 11s) == failed);
+  CHECK(board.for_viewer(began + 21s)->evidence.failure.empty());
+}
+
 TEST_CASE("metrics: the traffic of a peer outlives its connections", "[http]") {
   scraped_node node;
   const auto expect = [&](const std::map<uint64_t, int>& connections, int total) {

@@ -5,6 +5,7 @@ import unittest
 from typing import Any
 
 from harness import Server, msg, pub, wait_until
+from harness.jetstream import header
 from harness.reload_case import troupe_only
 from harness.replica_case import ON, Caller
 from harness.server import run_binary
@@ -21,6 +22,13 @@ def row(server: Server, lane: str) -> Any:
     return next((one for one in below(server.json("/actorz")["root"]) if (one["kind"], one["name"]) == ("lane", lane)), {})
 
 
+def create(api: Caller, server: Server, name: str) -> None:
+    """Creates a stream, and waits for the write of its first turn, which would meet the next fault."""
+    api.create(name, subjects=[name])
+    api.api(f"STREAM.INFO.{name}")
+    wait_until(lambda: (lane := row(server, "commit")) and lane["jobs"] == lane["mailbox_depth"] == 0, "the stream's first write")
+
+
 def sample(server: Server, name: str, lane: str) -> float:
     return float(re.findall(rf'^troupe_lane_{name}{{lane="{lane}"}} (\S+)', server.http("/metrics")[2].decode(), re.M)[0])
 
@@ -35,28 +43,29 @@ class StuckJobs(StatusCase):
         self.server = self.start(FLAG, "-sd", "{dir}/store", config=ON, monitor=True)
         self.api = Caller(self, self.server)
         for name in ("ORDERS", "OTHER"):
-            self.api.create(name, subjects=[name])
+            create(self.api, self.server, name)
 
-    def hang_a_write(self) -> Any:
-        order(self.server, "commit", "--hang")
-        client = self.client().send("SUB ack 1\r\n").send(pub("ORDERS", "x", "ack")).fence()
-        wait_until(lambda: row(self.server, "commit").get("jobs"), "the write")
+    def hang_a_write(self, server: Server) -> Any:
+        order(server, "commit", "--hang")
+        client = self.client(server).send("SUB ack 1\r\n").send(pub("ORDERS", "x", "ack")).fence()
+        wait_until(lambda: row(server, "commit").get("jobs"), "the write")
         return client
 
     def test_a_disk_that_hangs(self) -> None:
         server = self.server
         self.assertEqual(sample(server, "oldest_job_seconds", "migration"), 0)
         order(server, "disk-probe", "--hang")
-        client = self.hang_a_write().send(pub("OTHER", "x", "ack")).fence()
+        client = self.hang_a_write(server).send(pub("OTHER", "x", "ack")).fence()
         fail(server, "workers")  # its successor knows the job too
         wait_until(lambda: 'Lane commit is stuck: a write for stream "ORDERS" in account "$G"' in server.log(), "the log's line", 40)
-        problem = wait_until(lambda: problems(server, "stuck_job"), "the problem", 30)[0]
-        self.assertEqual((problem["title"], problem["stream"], problem["severity"]), ("Lane commit is stuck", "ORDERS", "critical"))
+        (problem,) = wait_until(lambda: [p for p in problems(server, "stuck_job") if p["title"] == "Lane commit is stuck"], "the problem", 30)
+        self.assertEqual((problem["stream"], problem["severity"]), ("ORDERS", "critical"))
         self.assertEqual(row(server, "commit")["state"], "stuck")
         self.assertGreaterEqual(sample(server, "oldest_job_seconds", "commit"), 10)
         self.assertGreaterEqual(sample(server, "waiting_jobs", "commit"), 1)
         self.assertIn(b"troupe_jetstream_disk_free_bytes", server.http("/metrics")[2])
-        self.assertEqual([server.http("/healthz" + query)[0] for query in ("", "?js-enabled-only=true", "?js-server-only=true")], [503, 200, 200])
+        probes = ("", "?js-enabled-only=true", "?js-server-only=true", "?js-meta-only=true")
+        self.assertEqual([server.http("/healthz" + query)[0] for query in probes], [503, 200, 200, 200])
         self.client().send("SUB core 1\r\n").send(pub("core", "x")).expect(msg("core", 1, "x"))
 
         for lane in ("commit", "disk-probe"):
@@ -75,11 +84,20 @@ class StuckJobs(StatusCase):
         self.assertRegex(self.problem(self.server, "job_failed")["reason"], f'"ORDERS".*{REASON}')
         self.assertEqual(sample(self.server, "failed_jobs_total", "commit"), 1)
 
+    def test_a_failed_read_leaves_a_memory_stream_its_messages(self) -> None:
+        self.api.create("M", subjects=["m.>"], storage="memory", allow_msg_schedules=True)
+        self.api.store("m.a", "kept")
+        order(self.server, "read")  # the lane loads the time zone
+        schedule = header(Nats_Schedule="@yearly", Nats_Schedule_Target="m.t", Nats_Schedule_Time_Zone="UTC")
+        self.assertEqual(self.api.publish("m.cron", "tick", schedule)["seq"], 2)
+        self.assertEqual(sample(self.server, "failed_jobs_total", "read"), 1)
+        self.assertEqual(self.api.api("STREAM.INFO.M")["state"]["messages"], 2)
+
     def test_a_stop_ends_an_injected_hang(self) -> None:
-        self.server = doomed(self, ON)
-        Caller(self, self.server).create("ORDERS", subjects=["ORDERS"])
-        client = self.hang_a_write()
-        self.server.stop()
+        server = doomed(self, ON)
+        create(Caller(self, server), server, "ORDERS")
+        client = self.hang_a_write(server)
+        server.stop()
         self.assertRegex(client.read_op(), rb'"seq": ?1')
 
     def test_wrong_orders(self) -> None:
