@@ -86,8 +86,10 @@ void directory_actor::at_turn_end() {
   const busy_scope busy(*this);
   spare_orders_.clear();
   orders_.swap(spare_orders_);
-  for (const order& next : spare_orders_)
+  for (const order& next : spare_orders_) {
+    const busy_scope of_order(*this); // ends the charge of the account that the order has served
     std::visit([this](const auto& what) { apply(what); }, next);
+  }
   spare_orders_.clear();
   home().publish_now(); // a fence's answer says that the shards have been told
   const bool is_settled = directory_->is_settled();

@@ -14,6 +14,18 @@
 #include "protocol/line_word.hpp"
 
 namespace troupe::links {
+namespace {
+
+/// Charges the rest of the directory's present order to the shard's account.
+link_shard& charged(link_shard& shard) {
+  if (busy_scope::pass_to(shard)) [[unlikely]] {
+    shard.home().release_later(&shard);
+    shard.intrusive_ptr_add_ref_impl();
+  }
+  return shard;
+}
+
+} // namespace
 
 /// The far end of a leaf connection or a gateway, or of all routes to one server.
 struct remote_server {
@@ -208,7 +220,7 @@ bool link_directory::relocate(server_link& link, std::string_view account, bool 
 
 bool link_directory::on_interest(server_link& link, const peer_op& change) {
   if (locate(link, change.account, true))
-    return link.entry_->shard->change_interest(*link.entry_->sender, link, change);
+    return charged(*link.entry_->shard).change_interest(*link.entry_->sender, link, change);
   has_dropped_interest_ = true;
   log::debug("Unknown account {} for remote subject {}", go_quote(change.account),
              go_quote(change.subject));
@@ -217,11 +229,7 @@ bool link_directory::on_interest(server_link& link, const peer_op& change) {
 
 void link_directory::on_message(server_link& link, const peer_op& message) {
   if (locate(link, message.account, false)) {
-    link_shard& shard = *link.entry_->shard;
-    if (busy_scope::pass_to(shard)) [[unlikely]] {
-      shard.home().release_later(&shard);
-      shard.intrusive_ptr_add_ref_impl();
-    }
+    link_shard& shard = charged(*link.entry_->shard);
     shard.count_messages(1, shard.home().now());
     return shard.deliver(*link.entry_->sender, link, message);
   }

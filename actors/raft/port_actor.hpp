@@ -33,6 +33,10 @@ public:
   port_actor(caf::actor_config& cfg, std::shared_ptr<network_state> network);
 
   const char* name() const override { return "raft port"; }
+  void describe_load(observe::actor_facts& facts) override {
+    pinned::describe_load(facts);
+    facts.account = network_->setup.system_account->name();
+  }
   void inject_failure() {
     bus_.contained([] { throw injected_failure(); });
   }
