@@ -55,7 +55,8 @@ busy_core::account_row* busy_core::account_of(const std::string& name) {
 }
 
 void busy_core::charge(busy_actor& actor, nanos took, nanos now, nanos waited) {
-  constexpr std::chrono::milliseconds describe_interval{10};
+  // A description costs more than a sample.
+  constexpr std::chrono::milliseconds describe_interval{250};
   constexpr size_t max_name_bytes = 520; // for a stream and its consumer
   actor_row& row = row_of(actor, now);
   if (now >= row.describe_at || row.facts.is_provisional) {

@@ -198,7 +198,12 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   if (m.watch && delivered) [[unlikely]]
     m.watch->took();
   if (r.remote_plain | queue_target_set_) {
-    forward(m, r.remote_plain, from, delivered);
+    // Most messages follow their publisher's last one into the batch for a single target.
+    const auto target = static_cast<size_t>(std::countr_zero(r.remote_plain));
+    if (queue_target_set_ == 0 && r.remote_plain >> target == 1 && !m.trace && outgoing_[target]
+        && !contributors_[target].empty() && contributors_[target].back() == from)
+      outgoing_[target]->append(m, true, m.wants_untaken && !delivered);
+    else forward(m, r.remote_plain, from, delivered);
     delivered = true;
   }
   if (!expired_.empty()) remove_expired();
