@@ -3,7 +3,9 @@ function(troupe_release_tests release)
   set(common LABELS "releases\;thorough" SKIP_RETURN_CODE 77
              ENVIRONMENT "OLD_RELEASE=${release}\;NATS_SERVER_BIN=$<TARGET_FILE:troupe>")
   add_test(NAME releases.${release}.build COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/old_release.py)
-  set_tests_properties(releases.${release}.build PROPERTIES ${common} FIXTURES_SETUP ${release} TIMEOUT 7200 RUN_SERIAL ON)
+  # It begins first, and takes only the processor time that the other tests leave.
+  set_tests_properties(releases.${release}.build PROPERTIES ${common} FIXTURES_SETUP ${release} TIMEOUT 14400 COST 3000
+                       RESOURCE_LOCK compiler)
   foreach(path IN LISTS ARGN)
     get_filename_component(module ${path} NAME_WE)
     string(REPLACE "test_" "releases.${release}." name ${module})

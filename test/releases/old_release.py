@@ -35,4 +35,5 @@ def binary() -> str:
 
 
 if __name__ == "__main__":
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))  # other tests run beside the build
     print(binary())
