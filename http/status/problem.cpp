@@ -187,8 +187,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Read the log around that time. Report it as a defect unless the machine ran out of a "
      "resource."},
     {"job_failed", "warning", "jobs",
-     "After a refusal, lower the load or raise the limit of threads. Report an exception as a "
-     "defect unless the machine ran out of memory."},
+     "If a job has thrown, report a defect unless the machine ran out of memory. If it was "
+     "refused, lower the load or raise the limit of threads."},
     {"audit_lines_lost", "warning", "lines lost",
      "Free space on the disk of the audit file, or move the file to a faster one and reload."},
     {"log_lines_lost", "warning", "lines lost",

@@ -205,13 +205,13 @@ std::string busy_text(json_value s, size_t limit) {
   const auto share = [](json_value of) {
     return fmt::format("{:.1f}%", 100 * of["share"].amount());
   };
-  text_rows actors{{"CORE", "MSGS/S", "QUEUE", "ACCOUNT", "KIND", "NAME"}};
+  text_rows actors{{"CORE", "MSGS/S", "QUEUE", "REACTOR", "ACCOUNT", "KIND", "NAME"}};
   for (const json_value a : s.at("/busy/actors").items())
     actors.push_back({share(a), whole_at(a, "/msgs_per_second"),
                       a["queued_bytes"].amount() > 0 ? bytes_at(a, "/queued_bytes")
                                                      : whole_at(a, "/queued_msgs"),
-                      printable_at(a, "/account"), printable_at(a, "/kind"),
-                      printable_at(a, "/name")});
+                      whole_at(a, "/reactor"), printable_at(a, "/account"),
+                      printable_at(a, "/kind"), printable_at(a, "/name")});
   text_rows accounts{std::vector<std::string>{"CORE", "ACCOUNT"}};
   for (const json_value a : s.at("/busy/accounts").items())
     accounts.push_back({share(a), printable_at(a, "/account")});

@@ -66,7 +66,7 @@ import { codeOf, send, textOf } from "./session.js";
  *   oldest_job?: string, oldest_job_age?: string, children?: Actor[]}} Actor
  * @typedef {{kind: string, name: string, account?: string}} ActorName
  * @typedef {{account?: string, share: number}} BusyAccount
- * @typedef {ActorName & BusyAccount & {msgs_per_second: number, queued_msgs: number, queued_bytes: number}} BusyActor
+ * @typedef {ActorName & BusyAccount & {reactor: number, msgs_per_second: number, queued_msgs: number, queued_bytes: number}} BusyActor
  * @typedef {{client_id: string, user?: string, connected: boolean, subscriptions: number, queued: number, in_flight: number,
  *   left?: string, expires?: string}} Session
  * @typedef {{connections: number, store_state?: string, reason?: string, retained_in_memory?: number, sessions: Session[],

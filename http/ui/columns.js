@@ -246,6 +246,7 @@ export const busyAccounts = [
 export const busyActors = [
   { title: "Name", value: (a) => a.name, wrap: true },
   { title: "Kind", minor: true, value: (a) => a.kind },
+  { title: "Reactor", minor: true, value: (a) => a.reactor },
   ...busyAccounts,
   { title: "Messages/s", value: (a) => a.msgs_per_second, format: count },
   { title: "Queue", value: (a) => (a.queued_bytes > 0 ? bytes(a.queued_bytes) : a.queued_msgs), format: whole },

@@ -171,7 +171,7 @@ class Busy(StatusCase):
         server = self.boot()
         self.client(server, name="noisy\x1b[2J", **ADS).send(NOISE * 50).fence()
         text = run_binary("top", str(server.monitor_port), "--actors", "--count", "1", "--limit", "1").stdout.decode()
-        self.assertRegex(text, r"CORE +MSGS/S +QUEUE +ACCOUNT +KIND +NAME\n[\d.]+% +[1-9]\d+ .* ADS +connection .*noisy.*\n\nCORE.*\n.* ADS\n")
+        self.assertRegex(text, r"CORE +MSGS/S +QUEUE +REACTOR +ACCOUNT +KIND +NAME\n[\d.]+% +[1-9]\d+ .* [01] +ADS +connection .*noisy.*\n\nCORE.*\n.* ADS\n")
         self.assertNotIn("\x1b", text)
 
     def test_the_dashboard(self) -> None:
