@@ -67,7 +67,7 @@ class Jobs(unittest.TestCase):
                 publish(range(JOBS // 2, JOBS + 1))
             wait_until(lambda: not any(nodes.api(f"STREAM.INFO.{name}")["state"]["messages"] for name in QUEUES), "empty queues", PATIENCE)
             for client in clients:
-                client.process.kill()
+                client.kill()
                 self.check_order(client)
             troupe("backup", backups)
             self.assertEqual(troupe("redrive", "DEAD"), f"{JOBS // 10 * len(LIBRARIES)} dead letters sent back")

@@ -30,7 +30,8 @@ class Driven:
         self.lines: list[list[str]] = []
         self.process = subprocess.Popen([*DRIVERS[library], url], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                                         env={**os.environ, **env}, preexec_fn=die_with_parent)
-        threading.Thread(target=self._read, daemon=True).start()
+        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._reader.start()
         case.addCleanup(self.process.wait)
         case.addCleanup(self.process.kill)
         self.do("flush")
@@ -38,6 +39,11 @@ class Driven:
     def _read(self) -> None:
         for line in self.process.stdout or ():
             self.lines.append(line.split())
+
+    def kill(self) -> None:
+        """Ends the process, and waits until `said` has all that it has printed."""
+        self.process.kill()
+        self._reader.join(PATIENCE)
 
     def begin(self, command: str) -> None:
         self.commands += 1
