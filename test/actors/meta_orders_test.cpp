@@ -11,6 +11,7 @@
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/store_lineage.hpp"
+#include "actors/workers/thread_bell.hpp"
 #include "storage/files/memory_file_system.hpp"
 #include "test/actors/fixtures/actor_fixture.hpp"
 #include "test/actors/meta_fixture.hpp"
@@ -77,16 +78,25 @@ struct ordered_manager : troupe::test::actor_fixture {
     parts.tools = tools;
     parts.fetch_account = [](const std::string&) {};
     parts.to_meta = [this](order_result_ptr one) { results.push_back(std::move(one)); };
+    const auto on_written = [this](order_result_ptr done) {
+      written = std::move(done);
+      has_written.ring();
+    };
     assigned.emplace(parts, supervisor.emplace(parts, nullptr),
-                     plan_listener{nullptr, [](const auto&...) {}, [](bool) {}});
+                     plan_listener{on_written, [](const auto&...) {}, [](bool) {}});
   }
   ~ordered_manager() { parts.storage->close(); }
   ordered_manager(const ordered_manager&) = delete;
   ordered_manager& operator=(const ordered_manager&) = delete;
 
+  /// Waits for the order's job in the catalog's lane.
   template <class Outcome>
   Outcome carry_out(const local_order& order) {
-    return std::get<Outcome>(domain_files(parts).carry_out(order));
+    assigned.value().take(std::make_shared<const numbered_order>(numbered_order{1, order}));
+    has_written.wait();
+    assigned.value().on_files_done(written);
+    results.pop_back();
+    return std::get<Outcome>(std::move(written->outcome));
   }
   /// Entry 5 has assigned the streams. Returns the names of those that have failed.
   std::string apply(const std::vector<stream_assignment>& streams, bool has_all = true) {
@@ -112,6 +122,8 @@ struct ordered_manager : troupe::test::actor_fixture {
   }
 
   manager_parts parts;
+  order_result_ptr written;
+  thread_bell has_written;
   std::optional<stream_supervisor> supervisor;
   std::optional<assigned_streams> assigned;
   std::vector<order_result_ptr> results;
