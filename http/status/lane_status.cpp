@@ -51,9 +51,9 @@ void write_lane_metrics(metrics_writer& w, lane_list lanes) {
     w.sample({{"lane", one.name}}, std::chrono::duration<double>(one.oldest_age).count());
 }
 
-result<void> check_write_lanes(lane_list lanes) {
+result<void> check_write_lanes(lane_list lanes, bool is_meta_only) {
   for (const observe::lane_snapshot& lane : lanes)
-    if (lane.stuck > 0 && (lane.name == "commit" || lane.name == "raft-log"))
+    if (lane.stuck > 0 && (lane.name == "raft-log" || (lane.name == "commit" && !is_meta_only)))
       return error{errc::unavailable, "JetStream's disk does not answer: " + stuck_job_text(lane)};
   return {};
 }

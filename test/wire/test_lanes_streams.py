@@ -226,6 +226,7 @@ class Cluster(ClusterLaneCase):
         self.held(lambda: self.await_replica(node, 2), meanwhile=lambda: a.store("s.a", "held"))
         self.thrown(lambda: a.store("s.a", "thrown"))
         self.eventually(lambda: REASON in node.trouble(), "the reason in /healthz")
+        self.assertIn("JetStream needs a restart", node.trouble())  # also if the meta group has written nothing since
         a.store("s.a", "next")
         node.stop()
         self.cluster.start(node)
@@ -263,6 +264,22 @@ class Cluster(ClusterLaneCase):
         self.thrown(lambda: save("THROWN"))
         self.cluster.await_health()
         self.assertEqual([self.lead(node, name).store(name) for name in ("HELD", "THROWN")], [1, 1])
+
+
+class StuckLog(ClusterLaneCase):
+    interval = 10  # until a job counts as stuck
+
+    def test_raft_log(self) -> None:
+        """The meta group writes there too, so `js-meta-only` does not skip this lane."""
+        leader, node = self.begin()
+        self.order("--hang")
+        try:
+            self.at(leader).store("s.a", "held")
+            self.eventually(lambda: b"disk does not answer" in node.server.http("/healthz?js-meta-only=1")[2], "the stuck write in /healthz")
+        finally:
+            self.order("--release")
+        self.await_replica(node, 2)
+        self.cluster.await_health()
 
 
 if __name__ == "__main__":
