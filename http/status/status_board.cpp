@@ -22,7 +22,7 @@ std::set<uint64_t> publishers_to_name(const std::vector<observe::connection_snap
 /// Returns whether no viewer may get this survey any more. The periodic survey replaces a failed
 /// one within 11 s, unless its own lane is stuck or has no thread.
 bool has_expired(const node_status& status, observe::wall_time now) {
-  return now - status.evidence.at > 2 * survey_interval;
+  return std::chrono::abs(now - status.evidence.at) > 2 * survey_interval; // a clock may step back
 }
 
 } // namespace
