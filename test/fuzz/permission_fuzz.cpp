@@ -82,8 +82,10 @@ void check_any_text(std::string_view text) {
     for (const std::string& line : lines) {
       if (state.may_publish(line, {}) != state.rules().publishes(line)) require("publish " + line);
       if (state.may_deliver(line, {}) != state.rules().delivers(line, {})) require("deliver " + line);
-      if (state.may_subscribe(line, {}) && !state.rules().delivers(line, {}))
-        require("subscribes but does not deliver " + line);
+      // `>` is wider than a deny of `*`, but a message on the subject ">" is within it.
+      if (state.may_subscribe(line, {}) && !state.rules().delivers(line, {})
+          && !state.rules().needs_delivery_filter(line, {}))
+        require("subscribes without a filter but does not deliver " + line);
     }
   }
 }
