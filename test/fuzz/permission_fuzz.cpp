@@ -61,6 +61,12 @@ void require(const std::string& bad) {
   __builtin_trap();
 }
 
+bool has_tail_token(std::string_view subject) {
+  for (const std::string_view token : subject_tokens{subject})
+    if (token == any_tail) return true;
+  return false;
+}
+
 /// Rules as they come: nothing may crash, and the memory of a session never changes an answer.
 void check_any_text(std::string_view text) {
   config::permissions p;
@@ -82,10 +88,10 @@ void check_any_text(std::string_view text) {
     for (const std::string& line : lines) {
       if (state.may_publish(line, {}) != state.rules().publishes(line)) require("publish " + line);
       if (state.may_deliver(line, {}) != state.rules().delivers(line, {})) require("deliver " + line);
-      // `>` is wider than a deny of `*`, but a message on the subject ">" is within it.
-      if (state.may_subscribe(line, {}) && !state.rules().delivers(line, {})
-          && !state.rules().needs_delivery_filter(line, {}))
-        require("subscribes without a filter but does not deliver " + line);
+      if (!state.may_subscribe(line, {}) || state.rules().delivers(line, {})) continue;
+      // A deny of `*` matches the subject ">" but not the subscription `>`, which is filtered instead.
+      if (!has_tail_token(line)) require("subscribes but does not deliver " + line);
+      if (!state.rules().needs_delivery_filter(line, {})) require("no filter on " + line);
     }
   }
 }
