@@ -219,8 +219,10 @@ std::string busy_text(json_value s, size_t limit) {
     rows->resize(std::min(rows->size(), limit + 1));
   std::string out = fmt::format("Reactors   {} of a core; longest turn {}", share(s["busy"]),
                                 printable_at(s, "/longest_turn"));
-  if (const json_value by = s["longest_turn_actor"]; by.exists())
-    out += fmt::format(", by {} {}", printable_at(by, "/kind"), printable_at(by, "/name"));
+  if (const json_value by = s["longest_turn_actor"]; by.exists()) {
+    const std::string kind = printable_at(by, "/kind"), name = printable_at(by, "/name");
+    out += ", by " + (name == kind ? kind : kind + ' ' + name);
+  }
   return out + '\n' + text_table(actors) + text_table(accounts);
 }
 

@@ -37,7 +37,7 @@ export const shortKey = (name) => (/^[A-Z2-7]{56,}$/.test(name) ? `${name.slice(
 export const perSecond = (n) => count(n) + "/s";
 
 /** @param {import("./api.js").ActorName} [actor] that took a long turn */
-export const takenBy = (actor) => (actor ? `, by ${actor.kind} ${actor.name}` : "");
+export const takenBy = (actor) => (actor ? `, by ${actor.kind}${actor.name === actor.kind ? "" : ` ${actor.name}`}` : "");
 
 /** @param {number} n @param {string} noun */
 export const counted = (n, noun) => `${whole(n)} ${noun}${n === 1 ? "" : "s"}`;

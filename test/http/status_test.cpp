@@ -220,6 +220,20 @@ TEST_CASE("status: the text counts in the singular, and has errors of links that
   CHECK(report->text.find("old") == std::string::npos);
 }
 
+TEST_CASE("status: the longest turn has its actor's kind, and its name if that differs", "[http]") {
+  const auto screen = [](const std::string& actor) {
+    const std::string page = R"({"problems": [], "busy": {}, "longest_turn_actor": )" + actor + "}";
+    const top_sample sample{page, R"({"connections": []})", 0, 5};
+    const auto report = report_top(sample, sample);
+    REQUIRE(report);
+    return report->text;
+  };
+  CHECK_THAT(screen(R"({"kind": "stream", "name": "ORDERS"})"),
+             Catch::Contains(", by stream ORDERS\n"));
+  CHECK_THAT(screen(R"({"kind": "raft port", "name": "raft port"})"),
+             Catch::Contains(", by raft port\n"));
+}
+
 TEST_CASE("status: tables have whole ML-DSA IDs, and cut other long names", "[http]") {
   const auto key_of = [](nkey_role role) {
     return encode_post_quantum_key("ML-DSA-87", role, std::string(2592, 'k'));
