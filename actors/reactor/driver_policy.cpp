@@ -10,60 +10,122 @@ double share_of(nanos part, nanos whole) {
   return static_cast<double>(part.count()) / static_cast<double>(whole.count());
 }
 
+nanos busy_time_of(std::span<const reactor_load> reactors) {
+  nanos sum{};
+  for (const reactor_load& r : reactors) sum += r.busy;
+  return sum;
+}
+
+struct reactor_part {
+  nanos busy{};
+  std::vector<reactor_index> reactors;
+};
+
+/// Deals `busiest_first` out to `count` parts, each reactor to the lightest so far.
+std::vector<reactor_part> equal_parts(std::span<const reactor_load> busiest_first, size_t count) {
+  std::vector<reactor_part> parts(count);
+  for (const reactor_load& r : busiest_first) {
+    reactor_part& lightest = *std::ranges::min_element(parts, {}, &reactor_part::busy);
+    lightest.busy += r.busy;
+    lightest.reactors.push_back(r.reactor);
+  }
+  return parts;
+}
+
+void hold_since(std::optional<nanos>& since, bool holds, nanos now) {
+  if (!holds) since.reset();
+  else if (!since) since = now;
+}
+
 } // namespace
 
 driver_policy::driver_policy(unsigned reactors, driver_policy_config config)
-    : config_(config), spread_(reactors, false) {}
+    : config_(config), drivers_(reactors), driver_of_(reactors, 0), busy_(reactors) {
+  drivers_[0].reactors = reactors;
+}
 
-void driver_policy::sample(nanos now, const driver_load& load) {
-  if (load.elapsed <= nanos::zero()) return;
-  double all = 0;
-  for (size_t r = 0; r < spread_.size(); ++r) all += share_of(load.busy[r], load.elapsed);
-  saturated_samples_ = saturated(load) ? saturated_samples_ + 1 : 0;
-  if (saturated_samples_ >= config_.spread_windows) maybe_spread(load);
-
-  if (spread_count_ == 0 || all >= config_.gather_below) {
-    calm_since_ = nanos(-1);
-  } else if (calm_since_ < nanos::zero()) {
-    calm_since_ = now;
-  } else if (now - calm_since_ >= config_.gather_after) {
-    gather();
+bool driver_policy::sample(nanos now, unsigned driver, const driver_load& load) {
+  driver_state& state = drivers_[driver];
+  if (load.elapsed <= nanos::zero() || load.reactors.size() != state.reactors) return false;
+  state.share = share_of(busy_time_of(load.reactors), load.elapsed);
+  hold_since(state.light_since, state.share < config_.gather_below, now);
+  if (!is_saturated(load)) {
+    state.saturated_samples = 0;
+    return gather(now, driver, load);
   }
+  state.fits_since.reset();
+  if (state.saturated_samples++ == 0) {
+    state.saturated_for = {};
+    for (const reactor_load& r : load.reactors) busy_[r.reactor] = {};
+  }
+  state.saturated_for += load.elapsed;
+  for (const reactor_load& r : load.reactors) busy_[r.reactor] += r.busy;
+  if (state.saturated_samples < config_.spread_windows && state.saturated_for < config_.spread_after)
+    return false;
+  state.saturated_samples = 0;
+  return spread(driver, load);
 }
 
-bool driver_policy::is_home_busy(const driver_load& load) const {
-  double home = 0;
-  for (size_t r = 0; r < spread_.size(); ++r)
-    if (!spread_[r]) home += share_of(load.busy[r], load.elapsed);
-  return home >= config_.spread_above;
+bool driver_policy::is_busy(const driver_load& load) const {
+  return share_of(busy_time_of(load.reactors), load.elapsed) >= config_.spread_above;
 }
 
-bool driver_policy::saturated(const driver_load& load) const {
-  return is_home_busy(load)
+bool driver_policy::is_saturated(const driver_load& load) const {
+  return is_busy(load)
          && (share_of(load.ran, load.elapsed) >= config_.spread_above
              || load.sleeps * config_.sleep_interval <= load.elapsed);
 }
 
-void driver_policy::maybe_spread(const driver_load& load) {
-  const std::span<const nanos> busy = load.busy;
-  // Reactor 0 never leaves driver 0. Moving the only busy reactor would gain nothing.
-  nanos threshold(static_cast<int64_t>(config_.worth_moving * static_cast<double>(load.elapsed.count())));
-  size_t pick = 0, candidates = busy[0] >= threshold ? 1 : 0;
-  for (size_t r = 1; r < spread_.size(); ++r) {
-    if (spread_[r] || busy[r] < threshold) continue;
-    ++candidates;
-    if (pick == 0 || busy[r] > busy[pick]) pick = r;
+bool driver_policy::spread(unsigned driver, const driver_load& load) {
+  // Idle reactors stay. The driver's own takes part, since its part is the one that stays.
+  std::vector<reactor_load> loads;
+  for (const reactor_load& r : load.reactors)
+    if (busy_[r.reactor] > nanos::zero() || r.reactor == driver)
+      loads.push_back({r.reactor, busy_[r.reactor]});
+  std::ranges::stable_sort(loads, std::greater{}, &reactor_load::busy);
+  const nanos all = busy_time_of(loads), busiest = loads.front().busy;
+  if (share_of(all - busiest, drivers_[driver].saturated_for) < config_.worth_moving) return false;
+
+  // A sample ends only with a round of turns. Halving a long round step by step would take long too.
+  const int64_t count = std::max<int64_t>(2, std::min(load.elapsed / config_.window / 2, all / busiest));
+  for (const reactor_part& part : equal_parts(loads, static_cast<size_t>(count))) {
+    const unsigned first = std::ranges::min(part.reactors);
+    if (first == driver) continue;
+    for (reactor_index r : part.reactors) move(r, first);
+    drivers_[first].share = share_of(part.busy, drivers_[driver].saturated_for);
   }
-  if (pick == 0 || candidates < 2) return;
-  spread_[pick] = true;
-  ++spread_count_;
-  saturated_samples_ = 0;
+  return true;
 }
 
-void driver_policy::gather() {
-  std::fill(spread_.begin(), spread_.end(), false);
-  spread_count_ = 0;
-  calm_since_ = nanos(-1);
+bool driver_policy::gather(nanos now, unsigned driver, const driver_load& load) {
+  driver_state& state = drivers_[driver];
+  const auto has_lasted = [&](std::optional<nanos> since) {
+    return since && now - *since >= config_.gather_after;
+  };
+  const auto fits = [&](const driver_state& other) {
+    return other.reactors > 0 && other.share + state.share < config_.gather_below;
+  };
+  const auto earlier = std::span(drivers_).first(driver);
+  hold_since(state.fits_since, std::ranges::any_of(earlier, fits), now);
+  if (!has_lasted(state.fits_since)) return false;
+  // Only a driver that has its reactors takes samples, so the target has arrived.
+  const auto target = std::ranges::find_if(
+      earlier, [&](const driver_state& other) { return fits(other) && has_lasted(other.light_since); });
+  if (target == earlier.end()) return false;
+  target->share += state.share;
+  for (const reactor_load& r : load.reactors) move(r.reactor, static_cast<unsigned>(target - earlier.begin()));
+  return true;
+}
+
+void driver_policy::move(reactor_index r, unsigned to) {
+  driver_state& from = drivers_[driver_of_[r]];
+  if (--from.reactors == 0) {
+    from = {};
+    --running_;
+  }
+  if (drivers_[to].reactors++ == 0) ++running_;
+  drivers_[to].saturated_samples = 0; // `busy_` of the new reactor is of another time
+  driver_of_[r] = to;
 }
 
 } // namespace troupe

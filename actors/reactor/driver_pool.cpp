@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <map>
 #include <span>
 #include <system_error>
 #include <utility>
@@ -33,11 +34,8 @@ driver_pool::thread_usage driver_pool::usage_of_this_thread() {
 
 driver_pool::driver_pool(unsigned reactors, driver_policy_config policy)
     : credits_(size_t{reactors} * reactors),
-      policy_(reactors, policy),
       policy_config_(policy),
-      busy_sample_(reactors),
-      busy_total_(reactors),
-      wanted_home_(reactors) {
+      policy_(reactors, policy) {
   for (unsigned i = 0; i < reactors; ++i) {
     reactors_.push_back(std::make_unique<reactor>(static_cast<reactor_index>(i), *this));
     auto d = std::make_unique<driver>();
@@ -46,7 +44,6 @@ driver_pool::driver_pool(unsigned reactors, driver_policy_config policy)
     if (d->outer_fd < 0)
       throw std::system_error(errno, std::generic_category(), "driver: epoll_create1");
     drivers_.push_back(std::move(d));
-    wanted_home_[i] = true;
   }
   for (auto& r : reactors_) drivers_[0]->incoming.push_back(r.get());
   drivers_[0]->has_incoming = true;
@@ -62,7 +59,6 @@ void driver_pool::attach(caf::actor_system& sys) {
 }
 
 void driver_pool::start() {
-  sampled_at_ = steady_now();
   for (auto& d : drivers_) d->thread = std::thread([this, p = d.get()] { run(*p); });
 }
 
@@ -87,8 +83,7 @@ void driver_pool::tell_failure(reactor_index r, const char* where, const char* w
 void driver_pool::wake(driver& d) {
   d.signal.fetch_add(1);
   d.signal.notify_all();
-  // A driver blocked in epoll wakes through any reactor it owns; driver k can only own k (and
-  // driver 0 always owns 0), so waking that one reaches it.
+  // A driver blocked in epoll wakes through any reactor it owns, and driver k owns k if it owns any.
   reactors_[d.index]->wake();
 }
 
@@ -114,50 +109,61 @@ void driver_pool::adopt(driver& d) {
     incoming.swap(d.incoming);
     d.has_incoming = false;
   }
+  // A new sample begins, with the first turns here.
+  d.sampled_at = steady_now();
+  for (const owned_reactor& r : d.owned) r.it->take_busy();
   for (reactor* r : incoming) {
-    d.owned.push_back(r);
+    r->take_busy();
     epoll_event ev = r->sockets().whole();
     ::epoll_ctl(d.outer_fd, EPOLL_CTL_ADD, r->sockets().fd(), &ev);
     r->enter();
     r->turn(0);  // what arrived during the hand-over
     reactor::leave();
+    d.owned.push_back({r, r->timers().next_deadline()});
   }
   share_sockets(d);
-  if (d.index != 0 && !incoming.empty()) active_.fetch_add(1, std::memory_order_relaxed);
 }
 
 void driver_pool::share_sockets(driver& d) {
-  for (reactor* r : d.owned) r->sockets().share(d.owned.size() > 1 ? d.outer_fd : -1);
+  for (const owned_reactor& r : d.owned) r.it->sockets().share(d.owned.size() > 1 ? d.outer_fd : -1);
 }
 
-void driver_pool::give(driver& from, reactor& r, unsigned to) {
-  r.sockets().share(-1);
-  ::epoll_ctl(from.outer_fd, EPOLL_CTL_DEL, r.sockets().fd(), nullptr);
-  from.owned.erase(std::find(from.owned.begin(), from.owned.end(), &r));
-  share_sockets(from);
-  if (from.index != 0) active_.fetch_sub(1, std::memory_order_relaxed);
-  driver& target = *drivers_[to];
-  {
-    std::lock_guard guard(target.mutex);
-    target.incoming.push_back(&r);
-    target.has_incoming = true;
+void driver_pool::give(driver& from, const std::vector<unsigned>& targets) {
+  std::map<unsigned, std::vector<reactor*>> leaving;
+  std::vector<owned_reactor> kept;
+  for (size_t i = 0; i < targets.size(); ++i) {
+    if (targets[i] == from.index) kept.push_back(from.owned[i]);
+    else leaving[targets[i]].push_back(from.owned[i].it);
   }
-  r.driver().store(to);
-  log::debug("Driver {} takes over reactor {}", to, r.index());
-  wake(target);
+  from.owned = std::move(kept);
+  for (const auto& [to, reactors] : leaving) {
+    for (reactor* r : reactors) {
+      r->sockets().share(-1);
+      ::epoll_ctl(from.outer_fd, EPOLL_CTL_DEL, r->sockets().fd(), nullptr);
+      r->driver().store(to);
+      log::debug("Driver {} takes over reactor {}", to, r->index());
+    }
+    driver& target = *drivers_[to];
+    {
+      std::lock_guard guard(target.mutex);
+      target.incoming.insert(target.incoming.end(), reactors.begin(), reactors.end());
+      target.has_incoming = true;
+    }
+    wake(target);
+  }
+  share_sockets(from);
 }
 
 bool driver_pool::anything_pending(const driver& d) const {
   return d.has_incoming.load() || stopping_.load()
-         || std::any_of(d.owned.begin(), d.owned.end(), [](auto* r) { return r->has_work(); });
+         || std::any_of(d.owned.begin(), d.owned.end(), [](const auto& r) { return r.it->has_work(); });
 }
 
 int driver_pool::sleep_timeout_ms(driver& d, nanos now) const {
   nanos until = nanos::max();
-  for (reactor* r : d.owned) until = std::min(until, r->timers().next_deadline());
-  // A driver that may have to give its reactor back must not sleep for ever.
-  if (d.index != 0 || policy_.any_spread())
-    until = std::min(until, now + policy_config_.gather_after / 2);
+  for (const owned_reactor& r : d.owned) until = std::min(until, r.due);
+  // Drivers join only by their samples, so none of several may sleep for ever.
+  if (active_drivers() > 1) until = std::min(until, now + policy_config_.gather_after / 2);
   if (until == nanos::max()) return -1;
   auto ms = (until - now + std::chrono::milliseconds(1) - nanos(1)) / std::chrono::milliseconds(1);
   return static_cast<int>(std::clamp<int64_t>(ms, 0, INT_MAX));
@@ -170,10 +176,11 @@ void driver_pool::wait_and_turn(driver& d) {
   if (timeout == 0) d.asleep.store(false);
 
   if (d.owned.size() == 1) {
-    reactor& r = *d.owned.front();
-    r.enter();
-    r.turn(timeout, &d.asleep);
+    owned_reactor& r = d.owned.front();
+    r.it->enter();
+    r.it->turn(timeout, &d.asleep);
     reactor::leave();
+    r.due = r.it->timers().next_deadline();
     return;
   }
   epoll_event events[events_per_wait];
@@ -186,49 +193,43 @@ void driver_pool::wait_and_turn(driver& d) {
     (direct ? sockets : sets) |= uint64_t{1} << owner;
   }
   const nanos now = steady_now();
-  const auto turn = [](reactor& r, std::span<const epoll_event> of_sockets, bool own_set_ready) {
-    r.enter();
-    r.turn_shared(of_sockets, own_set_ready);
+  const auto turn = [](owned_reactor& r, std::span<const epoll_event> of_sockets, bool own_set_ready) {
+    r.it->enter();
+    r.it->turn_shared(of_sockets, own_set_ready);
     reactor::leave();
+    r.due = r.it->timers().next_deadline();
   };
-  for (reactor* r : d.owned) {
-    const uint64_t self = uint64_t{1} << r->index();
-    if (!((sets | sockets) & self) && !r->has_work() && r->timers().next_deadline() > now) continue;
-    turn(*r, sockets & self ? ready : std::span<epoll_event>(), sets & self);
+  for (owned_reactor& r : d.owned) {
+    const uint64_t self = uint64_t{1} << r.it->index();
+    if (!((sets | sockets) & self) && !r.it->has_work() && r.due > now) continue;
+    turn(r, sockets & self ? ready : std::span<epoll_event>(), sets & self);
   }
   // What one of them handed to another that had its turn already is in the cache now.
-  for (reactor* r : d.owned)
-    if (r->has_work()) turn(*r, {}, false);
+  for (owned_reactor& r : d.owned)
+    if (r.it->has_work()) turn(r, {}, false);
 }
 
 void driver_pool::rebalance(driver& d) {
-  for (reactor* r : d.owned)
-    busy_total_[r->index()].fetch_add(r->take_busy().count(), std::memory_order_relaxed);
-  if (d.index != 0) {
-    if (wanted_home_[d.index].load(std::memory_order_relaxed)) give(d, *d.owned.front(), 0);
-    return;
-  }
   if (drivers_.size() == 1) return;
-  nanos now = steady_now();  // reactor 0 may not have turned for long
-  nanos elapsed = now - sampled_at_;
-  if (elapsed < policy_config_.window) return;
-  sampled_at_ = now;
-  for (size_t i = 0; i < busy_sample_.size(); ++i)
-    busy_sample_[i] = nanos(busy_total_[i].exchange(0, std::memory_order_relaxed));
-  driver_load load{.elapsed = elapsed, .ran = {}, .sleeps = 0, .busy = busy_sample_};
-  // The first busy sample has the usage since the last one; spreading takes several in a row.
-  if (policy_.is_home_busy(load)) {
-    const thread_usage before = std::exchange(usage_, usage_of_this_thread());
-    load.ran = usage_.ran - before.ran;
-    load.sleeps = usage_.sleeps - before.sleeps;
+  const nanos now = steady_now();  // its reactors may not have turned for long
+  if (now - d.sampled_at < policy_config_.window) return;
+  std::unique_lock lock(policy_mutex_, std::try_to_lock);
+  if (!lock) return;
+  d.loads.clear();
+  for (const owned_reactor& r : d.owned) d.loads.push_back({r.it->index(), r.it->take_busy()});
+  driver_load load{.elapsed = now - std::exchange(d.sampled_at, now), .ran = {}, .sleeps = 0, .reactors = d.loads};
+  // The first busy sample has the usage since the last one; a split by short samples takes several in a row.
+  if (d.owned.size() > 1 && policy_.is_busy(load)) {
+    const thread_usage before = std::exchange(d.usage, usage_of_this_thread());
+    load.ran = d.usage.ran - before.ran;
+    load.sleeps = d.usage.sleeps - before.sleeps;
   }
-  policy_.sample(now, load);
-  for (size_t i = 1; i < reactors_.size(); ++i) {
-    auto index = static_cast<reactor_index>(i);
-    wanted_home_[i].store(!policy_.spread(index), std::memory_order_relaxed);
-    bool here = std::find(d.owned.begin(), d.owned.end(), reactors_[i].get()) != d.owned.end();
-    if (here && policy_.spread(index)) give(d, *reactors_[i], static_cast<unsigned>(i));
-  }
+  if (!policy_.sample(now, d.index, load)) return;
+  std::vector<unsigned> targets;
+  for (const reactor_load& r : d.loads) targets.push_back(policy_.driver_of(r.reactor));
+  active_.store(policy_.running(), std::memory_order_relaxed);
+  lock.unlock();
+  give(d, targets);
 }
 
 } // namespace troupe

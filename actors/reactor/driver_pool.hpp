@@ -1,8 +1,8 @@
 // The threads that run reactors, and the switch between them by load (driver_policy).
 //
-// Driver 0 starts with every reactor; driver k sleeps until the policy gives it reactor k, and
-// hands it back when the load has ebbed. A driver with several reactors waits on all their epoll
-// sets through one outer set; with one it waits on that directly.
+// Driver 0 starts with every reactor; driver k sleeps until it is given reactor k, perhaps with later
+// ones. Each driver shows the policy its own load, and hands over what that tells it to. A driver with
+// several reactors waits on all their epoll sets through one outer set; with one it waits on that directly.
 //
 // Sleeping: a driver announces its sleep, looks once more at its reactors' inboxes, then blocks.
 // Whoever pushes into an inbox looks at the owner's flag afterwards. Both sides use sequentially
@@ -53,10 +53,23 @@ public:
   unsigned active_drivers() const { return active_.load(std::memory_order_relaxed); }
 
 private:
+  struct thread_usage {
+    nanos ran{};
+    int64_t sleeps = 0;
+  };
+
+  struct owned_reactor {
+    reactor* it;
+    nanos due; // its next timer, as of its last turn
+  };
+
   struct driver {
     unsigned index = 0;
     int outer_fd = -1;
-    std::vector<reactor*> owned;
+    std::vector<owned_reactor> owned;
+    nanos sampled_at{};
+    thread_usage usage;  // at its last busy sample
+    std::vector<reactor_load> loads;
     std::atomic<bool> asleep{false};
     std::atomic<uint32_t> signal{0};  // changes when a parked driver has something to do
     std::mutex mutex;                 // guards incoming
@@ -65,10 +78,6 @@ private:
     std::thread thread;
   };
 
-  struct thread_usage {
-    nanos ran{};
-    int64_t sleeps = 0;
-  };
   static thread_usage usage_of_this_thread();
 
   void run(driver& d);
@@ -76,7 +85,8 @@ private:
   int sleep_timeout_ms(driver& d, nanos now) const;
   bool anything_pending(const driver& d) const;
   void adopt(driver& d);
-  void give(driver& from, reactor& r, unsigned to);
+  /// Hands each reactor of `from` to the driver at its place in `targets`.
+  void give(driver& from, const std::vector<unsigned>& targets);
   /// After a change of what `d` owns: with one reactor it waits on that one's set.
   void share_sockets(driver& d);
   void rebalance(driver& d);
@@ -86,13 +96,9 @@ private:
   std::vector<std::unique_ptr<reactor>> reactors_;
   std::vector<std::unique_ptr<driver>> drivers_;
   std::vector<batch_credit> credits_;
+  const driver_policy_config policy_config_;
+  std::mutex policy_mutex_; // never waited for: a driver that misses it takes a longer sample
   driver_policy policy_;
-  driver_policy_config policy_config_;
-  nanos sampled_at_{};
-  thread_usage usage_;  // of driver 0, at its last busy sample
-  std::vector<nanos> busy_sample_;
-  std::vector<std::atomic<int64_t>> busy_total_;  // per reactor, written by its driver
-  std::vector<std::atomic<bool>> wanted_home_;    // policy's wish, read by driver k
   std::atomic<unsigned> active_{1};
   std::atomic<bool> stopping_{false};
 };

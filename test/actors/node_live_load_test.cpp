@@ -92,11 +92,11 @@ stream_run make_stream(live_node& n, size_t publishers) {
 
 TEST_CASE("live node: reactors move to further drivers under load and come home after it",
           "[node][live][drivers]") {
-  unsigned reactors = GENERATE(2u, 3u, 4u);
+  unsigned reactors = GENERATE(2u, 3u, 4u, 16u);
   live_node n(reactors);
   CHECK(n.it.active_drivers() == 1);
   for (int round = 0; round < 2; ++round) {
-    stream_run s = make_stream(n, 5);
+    stream_run s = make_stream(n, std::max(5u, reactors));
     s.ballast = ballast();
     auto until = std::chrono::steady_clock::now() + 30s;
     bool spread = false;
@@ -104,7 +104,7 @@ TEST_CASE("live node: reactors move to further drivers under load and come home 
     uint64_t wrong = s.run([&](uint64_t number) {
       if (n.it.active_drivers() > 1) seen = true;
       bool late = std::chrono::steady_clock::now() > until;
-      return !late && (!seen || number < 400);
+      return !late && (!seen || number < 2000 / s.publishers.size());
     });
     spread = seen;
     INFO(reactors << " reactors, round " << round);
