@@ -246,8 +246,8 @@ result<void> carry_out(const stream_files& files, const mending_order& order) {
   if (auto done = disk.make_directory(files.directory); !done) return done;
   if (auto done = write_hole(disk, files.directory, order.kind); !done) return done;
   for (const uint64_t number : order.suspects)
-    if (auto done = remove_file(disk, files.summary_path(number)); !done) return done;
-  // A stale summary names another salt, and is ignored.
+    if (auto done = remove_index(files, number); !done) return done;
+  // A stale index names another salt, and is ignored.
   for (const uint64_t number : order.mended)
     if (auto done = disk.rename(mended_path(files, number), files.segment_path(number));
         !done && done.error().code != errc::not_found)

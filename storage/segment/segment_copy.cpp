@@ -90,7 +90,8 @@ public:
     writer.replace(new_path(), *at);
     for (const source& from : sources_) {
       if (from.number != header_.number) writer.discard(from.in->file->path);
-      writer.discard(files_.summary_path(from.number));
+      for (const std::string& path : files_.derived_paths(from.number))
+        writer.discard(path);
       from.in->file = nullptr;
     }
     segments.erase(at + 1, at + static_cast<ptrdiff_t>(sources_.size()));

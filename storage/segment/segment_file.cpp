@@ -75,8 +75,8 @@ result<void> erase_compressed(const stream_files& files, const segment_file& seg
                                       segment.header.cipher != 0 ? files.key.get() : nullptr));
 }
 
-result<void> remove_summary(const stream_files& files, uint64_t number) {
-  if (auto done = remove_file(*files.system, files.summary_path(number)); !done) return done;
+result<void> remove_index_durably(const stream_files& files, uint64_t number) {
+  if (auto done = remove_index(files, number); !done) return done;
   return files.system->sync_directory(files.directory);
 }
 
@@ -119,6 +119,12 @@ result<std::string> load_segment(const stream_files& files, const segment_file& 
   return read_part(**opened, 0, segment.size);
 }
 
+result<void> remove_index(const stream_files& files, uint64_t number) {
+  for (const std::string& path : files.derived_paths(number))
+    if (auto done = remove_file(*files.system, path); !done) return done;
+  return {};
+}
+
 result<void> encrypt_segment(const stream_files& files, segment_file& segment) {
   auto bytes = load_segment(files, segment);
   if (!bytes) return bytes.error();
@@ -129,7 +135,7 @@ result<void> encrypt_segment(const stream_files& files, segment_file& segment) {
   header.complete_bytes = segment.size = bytes->size();
   if (segment.has_header) format::encode_header(header, bytes->data());
   if (segment.is_compressed()) *bytes = compress_segment(*bytes, files.key.get());
-  if (auto done = remove_summary(files, header.number); !done) return done;
+  if (auto done = remove_index_durably(files, header.number); !done) return done;
   return replace_file(*files.system, segment.path, *bytes);
 }
 
@@ -137,7 +143,7 @@ result<void> erase(const stream_files& files, const message_bytes& message) {
   const auto segment = find_segment(files, message.segment);
   if (!segment) return segment.error().code == errc::not_found ? result<void>{} : segment.error();
   if (message.offset + message.size > segment->size) return {};
-  if (auto done = remove_summary(files, message.segment); !done) return done;
+  if (auto done = remove_index_durably(files, message.segment); !done) return done;
   if (segment->is_compressed()) return erase_compressed(files, *segment, message);
   const auto opened = files.system->open(segment->path);
   if (!opened) return opened.error();

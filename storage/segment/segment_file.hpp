@@ -3,6 +3,7 @@
 // Waits for the disk. Safe on any bytes.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -29,9 +30,18 @@ struct stream_files {
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";
   }
+  /// Releases up to 0.2.0 delete such a name at their start, so the file cannot go stale there.
+  std::string index_path(uint64_t number) const { return summary_path(index_numbers + number); }
+  /// Where those releases keep a segment's summary.
   std::string summary_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".idx";
   }
+  /// Returns the files that go whenever a segment changes or goes.
+  std::array<std::string, 2> derived_paths(uint64_t number) const {
+    return {index_path(number), summary_path(number)};
+  }
+
+  static constexpr uint64_t index_numbers = 1'000'000'000'000'000;
 };
 
 struct segment_file {
@@ -49,6 +59,9 @@ result<segment_file> find_segment(const stream_files& files, uint64_t number);
 /// The first `size` bytes, expanded.
 result<std::string> load_segment(const stream_files& files, const segment_file& segment);
 
+/// Removes the derived paths of a segment, without a sync of their folder.
+result<void> remove_index(const stream_files& files, uint64_t number);
+
 /// Replaces a plain segment by an encrypted one in one step. Damaged bytes stay as they are.
 result<void> encrypt_segment(const stream_files& files, segment_file& segment);
 
@@ -58,7 +71,7 @@ struct message_bytes {
   size_t size = 0;
   stream_seq sequence{};
 };
-/// Overwrites a message with zeros, durably, and removes the summary that names its subject. Does
+/// Overwrites a message with zeros, durably, and removes the index that names its subject. Does
 /// nothing if the message is not there. A crash in the middle leaves its size and sequence intact.
 result<void> erase(const stream_files& files, const message_bytes& message);
 

@@ -55,17 +55,11 @@ public:
     join_ranges(out_.removed);
     join_ranges(out_.erased);
     encode_subjects();
-    encode_messages();
+    out_.messages = encode_messages(messages_);
     return std::move(out_);
   }
 
 private:
-  struct scanned_message {
-    uint32_t sequence; // from the segment's first
-    uint32_t offset;
-    uint32_t size; // twice, and 1 for headers
-    uint32_t lead;
-  };
   /// Neighbouring messages with the same subject.
   struct subject_run {
     uint32_t name_at, name_size; // in names_
@@ -147,7 +141,7 @@ private:
   }
 
   void link(uint32_t from, uint32_t to) {
-    messages_[from].lead = messages_[to].sequence - messages_[from].sequence;
+    messages_[from].lead = messages_[to].distance - messages_[from].distance;
   }
 
   void encode_subjects() {
@@ -163,22 +157,8 @@ private:
         link(std::exchange(last, run->last), run->first);
         count += run->last - run->first + 1;
       }
-      const size_t shared = common_bytes(std::exchange(before, name), name);
-      format::put_number(out_.subjects, shared);
-      format::put_sized(out_.subjects, name.substr(shared));
-      format::put_number(out_.subjects, count);
-      format::put_number(out_.subjects, messages_[first].sequence);
-      format::put_number(out_.subjects, messages_[last].sequence - messages_[first].sequence);
-    }
-  }
-
-  void encode_messages() {
-    uint32_t next = 0, end = 0;
-    for (const scanned_message& m : messages_) {
-      for (const uint32_t field : {m.sequence - next, m.offset - end, m.size, m.lead})
-        format::put_number(out_.messages, field);
-      next = m.sequence + 1;
-      end = m.offset + m.size / 2;
+      put_summary_subject(out_.subjects, std::exchange(before, name), name,
+                          {count, messages_[first].distance, messages_[last].distance});
     }
   }
 
@@ -189,7 +169,7 @@ private:
   segment_walk walk_;
   segment_summary out_;
   size_t measured_ = 0; // damages whose loss is known
-  std::vector<scanned_message> messages_;
+  std::vector<summary_message> messages_;
   std::vector<subject_run> runs_;
   std::string names_;
 };
@@ -202,16 +182,6 @@ size_t whole_frames_in(std::string_view bytes, uint64_t salt) {
     end += format::frame_bytes + frame->body_bytes;
   }
   return end;
-}
-
-/// Ties a summary to one life of one segment.
-std::string summary_head(const segment_file& segment) {
-  std::string head{summary_magic};
-  format::put_fixed(head, segment.header.salt);
-  format::put_fixed(head, segment.header.first);
-  format::put_fixed(head, segment.size);
-  format::put_fixed(head, segment.header.cipher);
-  return head;
 }
 
 } // namespace
@@ -240,27 +210,20 @@ result<segment_summary> scan_plain_segment(file& from, const segment_file& segme
   }
 }
 
-std::string encode_summary(const segment_summary& summary, const segment_file& segment,
-                           const data_key* key) {
-  const std::string head = summary_head(segment);
-  std::string out = head;
-  for (const uint64_t number : {summary.end, value(summary.marks.next), value(summary.marks.live)})
-    format::put_number(out, number);
-  for (const int64_t time : {summary.marks.last_time, summary.newest, summary.newest_with_headers})
-    format::put_fixed(out, time);
-  format::put_sized(out, format::encode_ranges(summary.removed));
-  format::put_sized(out, format::encode_ranges(summary.erased));
-  format::put_sized(out, summary.messages);
-  format::put_sized(out, summary.subjects);
-  if (summary.mark) out += format::encode_mark(*summary.mark);
-  if (key != nullptr) key->encrypt_from(out, head.size(), head);
-  format::put_fixed(out, crc32c(out));
-  return out;
+result<segment_summary> scan_stored_segment(const stream_files& files, const segment_file& segment,
+                                            file* from) {
+  if (from != nullptr) return scan_plain_segment(*from, segment, files.key.get());
+  if (segment.is_compressed()) {
+    auto bytes = load_segment(files, segment);
+    return bytes ? scan_segment(*bytes, segment, files.key.get()) : bytes.error();
+  }
+  const auto opened = files.system->open(segment.path);
+  return opened ? scan_plain_segment(**opened, segment, files.key.get()) : opened.error();
 }
 
 std::optional<segment_summary> decode_summary(std::string bytes, const segment_file& segment,
                                               const data_key* key) {
-  const std::string head = summary_head(segment);
+  const std::string head = segment_identity(summary_magic, segment);
   format::byte_reader whole{bytes};
   const std::string_view summed = whole.bytes(bytes.size() - sizeof(uint32_t));
   if (!summed.starts_with(head) || whole.fixed<uint32_t>() != crc32c(summed)) return std::nullopt;
@@ -268,6 +231,77 @@ std::optional<segment_summary> decode_summary(std::string bytes, const segment_f
   if (key != nullptr && !key->decrypt({&bytes[head.size()], in.rest().size()}, head))
     return std::nullopt;
   segment_summary summary;
+  if (!take_summary_head(in, segment, summary)) return std::nullopt;
+  summary.messages = in.sized();
+  summary.subjects = in.sized();
+  if (std::string_view rest = in.rest(); rest.size() > (key != nullptr ? seal_bytes : 0))
+    summary.mark = format::take_mark(rest);
+  if (!in.ok()) return std::nullopt;
+  return summary;
+}
+
+std::string encode_messages(std::span<const summary_message> messages) {
+  std::string out;
+  uint32_t next = 0, end = 0;
+  for (const summary_message& m : messages) {
+    for (const uint32_t field : {m.distance - next, m.offset - end, m.size, m.lead})
+      format::put_number(out, field);
+    next = m.distance + 1;
+    end = m.offset + m.size / 2;
+  }
+  return out;
+}
+
+std::optional<std::vector<summary_message>> decode_messages(const segment_summary& summary,
+                                                            stream_seq first) {
+  std::vector<summary_message> all;
+  all.reserve(std::min<uint64_t>(summary.messages.size() / 4, summary.marks.next - first));
+  uint64_t next = 0, end = 0;
+  for (format::byte_reader fields{summary.messages}; !fields.rest().empty();) {
+    const uint64_t distance = next + static_cast<uint32_t>(fields.number());
+    const uint64_t offset = end + static_cast<uint32_t>(fields.number());
+    const auto size = static_cast<uint32_t>(fields.number());
+    const auto lead = static_cast<uint32_t>(fields.number());
+    next = distance + 1;
+    end = offset + size / 2;
+    if (!fields.ok() || distance > UINT32_MAX || distance >= summary.marks.next - first
+        || offset >= segment_index::max_offset || end > summary.end
+        || size / 2 < format::record_bytes || size / 2 > format::max_record_bytes)
+      return std::nullopt;
+    all.push_back({static_cast<uint32_t>(distance), static_cast<uint32_t>(offset), size, lead});
+  }
+  return all;
+}
+
+void put_summary_subject(std::string& out, std::string_view before, std::string_view subject,
+                         const summary_subject& state) {
+  const size_t shared = common_bytes(before, subject);
+  format::put_number(out, shared);
+  format::put_sized(out, subject.substr(shared));
+  for (const uint32_t field : {state.messages, state.first, state.last - state.first})
+    format::put_number(out, field);
+}
+
+std::string segment_identity(std::string_view magic, const segment_file& segment) {
+  std::string identity{magic};
+  format::put_fixed(identity, segment.header.salt);
+  format::put_fixed(identity, segment.header.first);
+  format::put_fixed(identity, segment.size);
+  format::put_fixed(identity, segment.header.cipher);
+  return identity;
+}
+
+void put_summary_head(std::string& out, const segment_summary& summary) {
+  for (const uint64_t number : {summary.end, value(summary.marks.next), value(summary.marks.live)})
+    format::put_number(out, number);
+  for (const int64_t time : {summary.marks.last_time, summary.newest, summary.newest_with_headers})
+    format::put_fixed(out, time);
+  format::put_sized(out, format::encode_ranges(summary.removed));
+  format::put_sized(out, format::encode_ranges(summary.erased));
+}
+
+bool take_summary_head(format::byte_reader& in, const segment_file& segment,
+                       segment_summary& summary) {
   summary.is_closed = true;
   summary.end = in.number();
   summary.marks.next = stream_seq{in.number()};
@@ -276,16 +310,10 @@ std::optional<segment_summary> decode_summary(std::string bytes, const segment_f
     *time = in.fixed<int64_t>();
   for (auto* ranges : {&summary.removed, &summary.erased}) {
     auto read = format::decode_ranges(in.sized());
-    if (!read) return std::nullopt;
+    if (!read) return false;
     *ranges = std::move(*read);
   }
-  summary.messages = in.sized();
-  summary.subjects = in.sized();
-  if (std::string_view rest = in.rest(); rest.size() > (key != nullptr ? seal_bytes : 0))
-    summary.mark = format::take_mark(rest);
-  if (!in.ok() || summary.end > segment.size || summary.marks.next < segment.header.first)
-    return std::nullopt;
-  return summary;
+  return in.ok() && summary.end <= segment.size && summary.marks.next >= segment.header.first;
 }
 
 } // namespace troupe::storage

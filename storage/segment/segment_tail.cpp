@@ -148,7 +148,8 @@ private:
       kept.insert(segment.header.number);
     for (const directory_entry& entry : entries) {
       const std::string& name = entry.name;
-      const uint64_t summary = file_number(name, ".idx");
+      uint64_t summary = file_number(name, ".idx");
+      if (summary > stream_files::index_numbers) summary -= stream_files::index_numbers;
       const bool stays = kept.contains(file_number(name, ".seg")) && kept.contains(summary)
                          && (summary == 0 || summary != *kept.rbegin())
                          && !name.ends_with(".seg.new") && !name.ends_with(".tmp");

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/index/index_builder.hpp"
+#include "storage/index/index_format.hpp"
 #include "storage/segment/segment_summary.hpp"
 #include "storage/segment/segment_tail.hpp"
 #include "storage/segment/segment_walk.hpp"
@@ -84,13 +85,19 @@ private:
     return {};
   }
 
+  std::optional<segment_summary> stored_summary(const segment_file& file) const {
+    if (const auto bytes = read_file(*files_.system, files_.index_path(file.header.number)))
+      if (auto summary = decode_index(*bytes, file, files_.key.get())) return summary;
+    auto bytes = read_file(*files_.system, files_.summary_path(file.header.number));
+    return bytes ? decode_summary(std::move(*bytes), file, files_.key.get()) : std::nullopt;
+  }
+
   result<segment_summary> summary_of(const segment_file& file, segment& in) {
     if (mode_ == open_mode::serve && !in.is_damaged)
-      if (auto stored = read_file(*files_.system, files_.summary_path(in.number)))
-        if (auto summary = decode_summary(std::move(*stored), file, files_.key.get())) {
-          in.has_summary = true;
-          return std::move(*summary);
-        }
+      if (auto summary = stored_summary(file)) {
+        in.has_summary = true;
+        return std::move(*summary);
+      }
     auto bytes = load_segment(files_, file);
     if (!bytes) return bytes.error();
     return scan_segment(*bytes, file, files_.key.get());

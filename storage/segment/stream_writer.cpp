@@ -355,7 +355,8 @@ void stream_writer::add_removals(write_job& job) {
     if (segments[i + 1]->index.first() > index_.marks.live) break;
     if (!segments[i]->file) continue;
     job.removals_.push_back(segments[i]->file->path);
-    job.removals_.push_back(files_->summary_path(segments[i]->number));
+    for (std::string& path : files_->derived_paths(segments[i]->number))
+      job.removals_.push_back(std::move(path));
   }
 }
 

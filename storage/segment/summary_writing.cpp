@@ -1,10 +1,10 @@
-// The compaction that stores the summaries of full segments.
+// The compaction that writes the index files of full segments.
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "storage/compaction.hpp"
-#include "storage/segment/segment_summary.hpp"
+#include "storage/index/index_format.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -33,7 +33,7 @@ public:
 
   void install(message_index& index, stream_writer& writer) const override {
     for (const source& from : sources_) {
-      const std::string path = files_.summary_path(from.number);
+      const std::string path = files_.index_path(from.number);
       const bool is_unchanged = from.in->file && from.in->erasures == from.erasures;
       from.in->is_damaged = is_unchanged && !from.how && from.how.error().code == errc::malformed;
       if (is_unchanged) report_damaged_messages(files_, index, *from.in, from.damage);
@@ -44,27 +44,19 @@ public:
   }
 
 private:
-  result<segment_summary> scan(const segment_file& segment) const {
-    if (segment.is_compressed()) {
-      auto bytes = load_segment(files_, segment);
-      return bytes ? scan_segment(*bytes, segment, files_.key.get()) : bytes.error();
-    }
-    const auto opened = files_.system->open(segment.path);
-    return opened ? scan_plain_segment(**opened, segment, files_.key.get()) : opened.error();
-  }
-
-  /// Without a sync: a torn summary is not used.
+  /// Without a sync: a torn page is not used.
   result<void> write(uint64_t number, std::vector<segment_damage>& damage) const {
     const auto file = find_segment(files_, number);
     if (!file) return file.error();
-    const auto summary = scan(*file);
+    const auto summary = scan_stored_segment(files_, *file);
     if (!summary && summary.error().code != errc::unsupported) return summary.error();
     if (summary) damage = summary->damage;
-    if (!summary || !file->has_header || !summary->damage.empty())
-      return error{errc::malformed, file->path + " is damaged"};
-    const auto created = files_.system->create(files_.summary_path(number) + ".tmp");
+    const bool is_intact = summary && file->has_header && damage.empty();
+    const auto bytes = is_intact ? encode_index(*summary, *file, files_.key.get()) : std::nullopt;
+    if (!bytes) return error{errc::malformed, file->path + " is damaged"};
+    const auto created = files_.system->create(files_.index_path(number) + ".tmp");
     if (!created) return created.error();
-    return write_part(**created, 0, encode_summary(*summary, *file, files_.key.get()));
+    return write_part(**created, 0, *bytes);
   }
 
   stream_files files_;

@@ -103,12 +103,10 @@ struct stored_case {
   void summary() const {
     segment_file file;
     file.size = 1 << 20;
-    std::string bytes = encode_summary({}, file, nullptr).substr(0, 37).append(input);
+    std::string bytes = segment_identity({"TRPIDX\r\n\1\0\1\0", 12}, file).append(input);
     format::put_fixed(bytes, crc32c(bytes));
     auto read = decode_summary(bytes, file, nullptr);
     if (!read) return;
-    const auto again = decode_summary(encode_summary(*read, file, key.get()), file, key.get());
-    require(again && again->messages == read->messages && again->subjects == read->subjects);
     message_index index{medium::disk};
     index_builder builder{index};
     builder.add(std::make_shared<segment>(file.header, "1.seg"), *read);

@@ -160,7 +160,7 @@ TEST_CASE("mending: the summary of a segment with a damaged header hides no othe
   REQUIRE(one.open());
   for (const char letter : {'a', 'b', 'c'})
     one.store->append("s", {}, std::string(300, letter), 1);
-  REQUIRE((one.write() && one.compact() && one.write() && disk.open("s/1.idx")));
+  REQUIRE((one.write() && one.compact() && one.write() && disk.open("s/1000000000000001.idx")));
   disk.flip("s/1.seg", 0);
   disk.flip("s/1.seg", 8 * read_file(disk, "s/1.seg")->find("bbb"));
   REQUIRE(one.open());

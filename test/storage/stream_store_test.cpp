@@ -8,7 +8,7 @@
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
-#include "storage/segment/segment_summary.hpp"
+#include "storage/index/index_format.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
 
@@ -122,7 +122,8 @@ TEST_CASE_METHOD(counted_store, "store: a scan in windows finds what a scan of t
     const segment_summary whole = *scan_segment(bytes, segment, nullptr);
     const segment_summary parts =
         *scan_plain_segment(**files.open(segment.path), segment, nullptr, 1 + random() % 20'000);
-    REQUIRE((encode_summary(parts, segment, nullptr) == encode_summary(whole, segment, nullptr)));
+    REQUIRE(
+        (encode_index(parts, segment, nullptr).value() == encode_index(whole, segment, nullptr)));
     REQUIRE(std::ranges::equal(parts.damage, whole.damage, {}, &segment_damage::offset,
                                &segment_damage::offset));
     files.flip(segment.path, random());
@@ -131,7 +132,7 @@ TEST_CASE_METHOD(counted_store, "store: a scan in windows finds what a scan of t
 
 TEST_CASE_METHOD(counted_store, "store: damage to a summary costs nothing, behind one a message") {
   fill(2000);
-  files.flip("s/2.idx", 8000);
+  files.flip("s/1000000000000002.idx", 8000);
   files.flip("s/1.seg", 8 * 500);
   open();
   CHECK(store->totals().messages == 2000);

@@ -97,7 +97,7 @@ class Resources(StoreCase):
             for i in range(1, 36):
                 a.publish("S", f"{i:10}" * 100_000)
             first = next(pathlib.Path(self.store).rglob("1.seg"))
-            wait_until(lambda: first.stat().st_size < 4_000_000 and first.with_suffix(".idx").exists(), "compression", 60)
+            wait_until(lambda: first.stat().st_size < 4_000_000 and first.with_name(f"{10**15 + 1}.idx").exists(), "compression", 60)
         a = Asker(self, self.serve_with())
         self.assertTrue(a.ask("$JS.API.DIRECT.GET.S", {"seq": 7})[1] == b"         7" * 100_000)
 

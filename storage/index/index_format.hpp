@@ -1,0 +1,116 @@
+// The bytes of an index file, which describes one full segment in pages that are read one by one.
+// docs/internals/index-files.md specifies them.
+//
+//   slots     each message's offset, size and header bit, by sequence
+//   list      the sorted subjects, in *runs*: some neighbouring messages of one subject
+//   postings  the sequences between the first and the last one of a run
+//   head      the segment's totals, marks and removals, and where the two directories are
+//
+// The file is a function of the segment's bytes alone, so it also has the messages that were
+// removed since. Sequences in pages are distances from the segment's first one.
+//
+// Pure. Decoders are safe on any bytes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/bytes.hpp"
+#include "storage/data_key.hpp"
+#include "storage/index/gap_set.hpp"
+#include "storage/segment/segment_file.hpp"
+#include "storage/segment/segment_summary.hpp"
+
+namespace troupe::storage {
+
+struct page_place {
+  uint32_t offset = 0, size = 0;
+};
+
+/// The first bytes of the file, which are never encrypted.
+struct index_prefix {
+  static constexpr size_t bytes = 53;
+  std::string identity; // of the segment's life and of the file's content; each page is bound to it
+  page_place head;
+};
+
+struct index_head {
+  page_place slot_directory, list_directory;
+  uint64_t record_bytes = 0, with_headers = 0; // of all messages
+  std::shared_ptr<const gap_set> stored;       // the messages that have a slot
+};
+
+struct index_slot {
+  uint32_t distance = 0, offset = 0;
+  uint32_t size : 31 = 0, has_headers : 1 = 0;
+};
+
+enum class page_kind : uint8_t { slot_directory, slots, list_directory, list, postings };
+
+/// A page that was checked and decoded. Its kind says which members it uses.
+struct index_page {
+  struct child {
+    page_place place;
+    uint32_t first = 0;       // of slots
+    std::string_view subject; // the first one of a list; in `bytes`
+  };
+
+  std::string bytes;
+  std::vector<index_slot> slots;    // ascending
+  std::vector<child> children;      // of a directory; ascending
+  std::vector<page_place> postings; // of the list's directory
+
+  size_t memory() const;
+};
+using page_ptr = std::shared_ptr<const index_page>;
+
+/// Reads the runs of one page of the list: by subject, then by sequence.
+class run_reader {
+public:
+  explicit run_reader(std::string_view page) : fields_(page) {}
+
+  /// Moves to the next run. Returns false at the end, and at bytes that make no sense.
+  bool next();
+  bool is_malformed() const { return !fields_.ok(); }
+
+  std::string_view subject() const { return {buffer_.data(), size_}; }
+  /// Returns whether count, first and last leave its sequences open.
+  bool has_postings() const { return count > 2 && last - first != count - 1; }
+  /// Replaces `out` by the run's sequences. Returns false if the page does not have them.
+  bool read_sequences(std::string_view postings_page, std::vector<uint32_t>& out) const;
+
+  uint32_t count = 0, first = 0, last = 0;
+  uint32_t postings_page = 0; // its number, if it has postings
+
+private:
+  format::byte_reader fields_;
+  std::string buffer_;
+  size_t size_ = 0;
+  uint64_t postings_offset_ = 0;
+};
+
+/// Returns the whole file; nothing if the summary contradicts itself.
+std::optional<std::string> encode_index(const segment_summary& summary, const segment_file& segment,
+                                        const data_key* key);
+
+/// Returns nothing unless the bytes begin an index of just this segment.
+std::optional<index_prefix> decode_index_prefix(std::string_view bytes,
+                                                const segment_file& segment);
+/// Checks and decrypts the page that stood at `offset`. Returns false if it is damaged.
+bool open_page(std::string& page, uint32_t offset, const index_prefix& prefix, const data_key* key);
+/// Decodes an opened head. Fills `summary`, but for its messages and subjects.
+std::optional<index_head> decode_index_head(std::string_view page, const segment_file& segment,
+                                            segment_summary& summary);
+/// Decodes any other opened page; null if it is malformed. A list is checked as it is read.
+page_ptr decode_page(page_kind kind, std::string page);
+
+/// Decodes a whole file, for a segment whose index stays in memory.
+std::optional<segment_summary> decode_index(std::string_view bytes, const segment_file& segment,
+                                            const data_key* key);
+
+} // namespace troupe::storage
