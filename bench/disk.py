@@ -1,5 +1,6 @@
 """The disk below TMPDIR without a server, and the bytes that a process writes to disks."""
 
+import contextlib
 import os
 import pathlib
 import statistics
@@ -37,3 +38,11 @@ def disk_rate(mebibytes: int = 1000) -> float:
 def written_bytes(pid: int) -> int:
     """A page counts each time that it becomes dirty, so the figure does not wait for the write-back."""
     return int(pathlib.Path(f"/proc/{pid}/io").read_text().split("\nwrite_bytes:")[1].split()[0])
+
+
+def evict(folder: str) -> None:
+    """Takes the files below `folder` out of the page cache."""
+    for path in pathlib.Path(folder).rglob("*"):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb") as file:
+            os.fdatasync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)

@@ -2,8 +2,6 @@
 
 import contextlib
 import json
-import os
-import pathlib
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -11,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 import nodes  # noqa: F401  (puts the harness on the path)
+from disk import evict
 
 # isort: split
 from harness import Server, pub
@@ -45,13 +44,6 @@ class Stage:
             for _ in range(backlog // batch):
                 self.client.ack(self.client.fetch("S", "c0", batch))
         return jobs // backlog * backlog
-
-    def evict(self) -> None:
-        """Takes the store's files out of the page cache."""
-        for path in pathlib.Path(self.store).rglob("*"):
-            with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb") as file:
-                os.fdatasync(file.fileno())
-                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def slow_worker(stage: Stage, size: int) -> Work:
@@ -200,7 +192,7 @@ def cold_front(stage: Stage, size: int) -> Work:
     stage.stream(max_msgs=size)
     stage.consumers(range(10), "*.new")
     stage.fill((f"{n}.new" for n in range(size)), 128)
-    stage.evict()
+    evict(stage.store)
 
     def work() -> int:
         stage.fill((f"{n}.new" for n in range(size, size + 20_000)), 128)
@@ -213,7 +205,7 @@ def cold_reads(stage: Stage, size: int) -> Work:
     """Gets all over a stream of `size` messages of 1 KB that is not in the page cache."""
     stage.stream()
     stage.fill(["any"] * size, 1000)
-    stage.evict()
+    evict(stage.store)
 
     def work() -> int:
         for n in range(500):

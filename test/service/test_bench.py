@@ -68,6 +68,12 @@ class Gates(unittest.TestCase):
         self.assertIn(text, done.stdout, done.stderr)
         self.assertEqual(done.returncode, code)
 
+    @unittest.skipUnless(shutil.which("go"), "needs Go")
+    def test_size(self):
+        done = python("size", server_binary(), server_binary(), "--scenes", "long-stream", "--shares", "0.001", "--gate", "1000")
+        self.expect(done, 1, "is missed:\nlong-stream at 0.001: memory with 20,000 stored messages\n")
+        self.assertEqual(done.stdout.count("until 10 filtered consumers deliver |"), 2)
+
     @unittest.skipUnless(shutil.which("strace"), "needs strace")
     def test_calls(self):
         for gate, code, text in (("3", 1, "is missed"), ("10000", 0, "is met")):

@@ -1,0 +1,171 @@
+// Steps that create, fill and read streams.
+package main
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// letters returns a payload that compresses to about half.
+func letters(size int) []byte {
+	body := make([]byte, size)
+	for i := range body {
+		body[i] = 'a' + byte(rand.N(16))
+	}
+	return body
+}
+
+// sideBySide calls work with each number below count, from so many goroutines.
+func sideBySide(count, width int, work func(int)) {
+	var all sync.WaitGroup
+	for first := range width {
+		all.Add(1)
+		go func() {
+			defer all.Done()
+			for n := first; n < count; n += width {
+				work(n)
+			}
+		}()
+	}
+	all.Wait()
+}
+
+func createStreams(s step) any {
+	sideBySide(max(s.Count, 1), 8, func(n int) {
+		config := s.Stream
+		config.Name = numbered(config.Name, n)
+		if s.Subject != "" {
+			config.Subjects = []string{numbered(s.Subject, n)}
+		}
+		patiently(func(try context.Context) (jetstream.Stream, error) { return js.CreateStream(try, config) })
+	})
+	return nil
+}
+
+func awaitMessages(s step) any {
+	for must(js.Stream(ctx, s.Name)).CachedInfo().State.Msgs != uint64(s.Count) {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return nil
+}
+
+// fill publishes quickly: only each 2,000th message has a PubAck. It returns the last sequence.
+func fill(s step) any {
+	body, last := letters(s.Bytes), uint64(0)
+	for n := range s.Count {
+		if n%2000 == 1999 || n == s.Count-1 {
+			last = must(js.Publish(ctx, s.subject(n), body)).Sequence
+		} else {
+			check(conns[0].Publish(s.subject(n), body))
+		}
+	}
+	expect("last sequence", last, s.Sequence+uint64(s.Count))
+	return last
+}
+
+func publishOne(subject string, body []byte) {
+	patiently(func(try context.Context) (*jetstream.PubAck, error) { return js.Publish(try, subject, body) })
+}
+
+func publish(s step) any {
+	sideBySide(s.Count, s.InFlight, func(n int) { publishOne(s.subject(n), letters(s.Bytes)) })
+	return nil
+}
+
+// pace publishes at a fixed rate, and returns the p99 in seconds from the planned sending to the PubAck.
+func pace(s step) any {
+	var all sync.WaitGroup
+	took, began := make([]time.Duration, s.Count), time.Now()
+	for n := range s.Count {
+		planned := began.Add(time.Duration(float64(n) / s.Rate * float64(time.Second)))
+		time.Sleep(time.Until(planned))
+		all.Add(1)
+		go func() {
+			defer all.Done()
+			publishOne(s.subject(n), letters(s.Bytes))
+			took[n] = time.Since(planned)
+		}()
+	}
+	all.Wait()
+	slices.Sort(took)
+	return took[len(took)*99/100].Seconds()
+}
+
+// get reads the next message of each subject from Sequence on, or without a subject any message up to it.
+func get(s step) any {
+	stream := must(js.Stream(ctx, s.Name))
+	for n := range s.Count {
+		if s.Subject == "" {
+			sequence := 1 + rand.N(s.Sequence)
+			expect("sequence", must(stream.GetMsg(ctx, sequence)).Sequence, sequence)
+		} else {
+			expect("subject", must(stream.GetMsg(ctx, s.Sequence, jetstream.WithGetMsgSubject(s.subject(n)))).Subject, s.subject(n))
+		}
+	}
+	return nil
+}
+
+// createConsumer expects Count messages to be pending.
+func createConsumer(s step) any {
+	expect("pending", must(js.CreateConsumer(ctx, s.Name, s.Consumer)).CachedInfo().NumPending, uint64(s.Count))
+	return nil
+}
+
+// visit creates and deletes a consumer Count times.
+func visit(s step) any {
+	for range s.Count {
+		check(js.DeleteConsumer(ctx, s.Name, must(js.CreateConsumer(ctx, s.Name, s.Consumer)).CachedInfo().Name))
+	}
+	return nil
+}
+
+func pull(ctx context.Context, s step, each func(jetstream.Msg)) {
+	consumer := must(js.Consumer(ctx, s.Name, s.Consumer.Durable))
+	for got := 0; got < s.Count; check(ctx.Err()) {
+		batch := must(consumer.Fetch(min(s.Count-got, 500)))
+		for message := range batch.Messages() {
+			each(message)
+			got++
+		}
+		check(batch.Error())
+	}
+}
+
+// fetch takes Count messages and acknowledges none.
+func fetch(s step) any {
+	pull(ctx, s, func(jetstream.Msg) {})
+	return nil
+}
+
+func work(s step) any {
+	pull(ctx, s, func(message jetstream.Msg) { check(message.Ack()) })
+	return nil
+}
+
+// drain reads the stream from its start at Rate messages a second, and goes on behind the following steps.
+func drain(s step) any {
+	consumer := must(js.OrderedConsumer(ctx, s.Name, jetstream.OrderedConsumerConfig{}))
+	began, read := time.Now(), 0.0
+	must(consumer.Consume(func(jetstream.Msg) {
+		read++
+		time.Sleep(time.Until(began.Add(time.Duration(read / s.Rate * float64(time.Second)))))
+	}))
+	return nil
+}
+
+// ordered reads one message by a new ordered consumer, Count times.
+func ordered(s step) any {
+	legacy := must(conns[0].JetStream())
+	for range s.Count {
+		sub := must(legacy.SubscribeSync(s.Subject, nats.OrderedConsumer(), nats.DeliverLast(), nats.BindStream(s.Name)))
+		must(sub.NextMsgWithContext(ctx))
+		check(sub.Unsubscribe())
+	}
+	return nil
+}
