@@ -1,29 +1,83 @@
 #include "storage/index/index_searches.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
+#include "protocol/subject/literal_prefix.hpp"
+
 namespace troupe::storage {
+namespace {
+
+/// Returns true only if each subject of the table matches; looks at two subjects for each filter.
+bool covers_all_subjects(const subject_table& table, const subject_filters& filters) {
+  if (filters.takes_all()) return true;
+  std::string first;
+  table.visit({}, [&](std::string_view subject, const subject_table::entry&) {
+    first = subject;
+    return false;
+  });
+  if (!filters.matches(first)) return false;
+  if (table.size() == 1) return true;
+  const auto covers = [&](std::string_view filter) {
+    if (!filter.ends_with(any_tail)) return false;
+    std::string prefix{filter.substr(0, filter.size() - any_tail.size())};
+    if (!first.starts_with(prefix) || literal_prefix(filter) != prefix) return false;
+    ++prefix.back(); // the separator: this text sorts behind all subjects with the prefix
+    bool has_later = false;
+    table.visit(prefix, [&](std::string_view, const subject_table::entry&) {
+      has_later = true;
+      return false;
+    });
+    return !has_later;
+  };
+  return std::ranges::any_of(filters.texts(), covers);
+}
+
+} // namespace
 
 bool message_count::advance(const message_index& index, const subject_filters& filters,
                             size_t at_most) {
   if (first_ == stream_seq{}) {
     from_ = std::max({from_, index.marks.live, stream_seq{1}});
-    end_ = first_ = std::max(from_, index.marks.next);
+    end_ = first_ = first_scanned_ = std::max(from_, index.marks.next);
     if (from_ >= index.marks.next) return true;
-    bool takes_all = filters.takes_all();
-    if (!takes_all && index.subjects().size() == 1)
-      index.subjects().visit({}, [&](std::string_view subject, const subject_walk::entry&) {
-        return takes_all = filters.matches(subject);
-      });
-    if (takes_all) {
+    if (covers_all_subjects(index.subjects(), filters)) {
       messages_ = index.messages_from(first_ = from_);
       return true;
     }
+    walk_.limit_messages(backward_scan::price(index, from_));
   }
   const uint64_t gone = value(index.marks.next) - index.messages();
   if (told_ == changes::unreported && gone_ != gone) is_stale_ = true;
   gone_ = index.is_unsettled() ? std::nullopt : std::optional{gone};
+  const uint64_t began = index.steps;
+  do {
+    const size_t left = at_most - (index.steps - began);
+    if (scan_ ? scan(index, filters, left) : walk(index, filters, left)) return true;
+  } while (index.steps - began < at_most);
+  return false;
+}
+
+bool message_count::scan(const message_index& index, const subject_filters& filters,
+                         size_t at_most) {
+  using enum backward_scan::outcome;
+  const auto count = [this](stream_seq sequence) {
+    ++scanned_;
+    first_scanned_ = std::min(first_scanned_, sequence);
+  };
+  // The slots before marks.live do not show which of their messages have been reported.
+  const auto how =
+      index.marks.live > from_ ? given_up : scan_->advance(index, filters, at_most, count);
+  if (how != more) scan_.reset();
+  if (how != done) return false;
+  messages_ = scanned_;
+  first_ = first_scanned_;
+  return true;
+}
+
+bool message_count::walk(const message_index& index, const subject_filters& filters,
+                         size_t at_most) {
   const auto begin = [this](std::string_view, const subject_walk::entry& e) {
     earlier_ = later_ = 0;
     is_stale_ = false;
@@ -41,16 +95,25 @@ bool message_count::advance(const message_index& index, const subject_filters& f
   const auto end = [this](std::string_view, const subject_walk::entry& e) {
     messages_ += is_stale_ ? later_ : e.messages - std::min<uint64_t>(e.messages, earlier_);
   };
-  return walk_.advance(index, filters, at_most, begin, message, end);
+  if (walk_.advance(index, filters, at_most, begin, message, end)) return true;
+  if (walk_.is_at_limit()) {
+    walk_.limit_messages(subject_walk::unlimited);
+    scan_.emplace(index, from_, told_);
+  }
+  return false;
 }
 
 void message_count::on_append(stream_seq sequence, std::string_view subject) {
   if (sequence >= from_ && walk_.has_passed(subject)) ++messages_;
+  if (!scan_) return;
+  scan_->on_append(sequence);
+  if (scan_->has_passed(sequence)) ++scanned_;
 }
 
 void message_count::on_remove(stream_seq sequence, std::string_view subject) {
   if (walk_.has_visited(subject, sequence)) --earlier_;
   else if (sequence >= from_ && walk_.has_passed(subject)) --messages_;
+  if (scan_ && scan_->has_passed(sequence)) --scanned_;
 }
 
 bool last_search::advance(const message_index& index, const subject_filters& filters,
@@ -73,21 +136,51 @@ bool last_search::advance(const message_index& index, const subject_filters& fil
 
 bool first_search::advance(const message_index& index, const subject_filters& filters,
                            stream_seq from, size_t at_most) {
+  if (!std::exchange(has_begun_, true)) walk_.limit_messages(backward_scan::price(index, from));
+  const uint64_t began = index.steps;
+  do {
+    const size_t left = at_most - (index.steps - began);
+    if (scan_ ? scan(index, filters, from, left) : walk(index, filters, from, left)) return true;
+  } while (index.steps - began < at_most);
+  return false;
+}
+
+bool first_search::walk(const message_index& index, const subject_filters& filters, stream_seq from,
+                        size_t at_most) {
   const auto begin = [&](std::string_view, const subject_walk::entry& e) {
     return e.last >= from && e.first < end_;
   };
   const auto message = [&](stream_seq sequence) {
-    if (sequence < from || sequence >= end_) return sequence < end_;
-    found_.push_back(sequence);
-    std::push_heap(found_.begin(), found_.end());
-    if (found_.size() <= most_) return true;
-    std::pop_heap(found_.begin(), found_.end());
-    end_ = found_.back();
-    found_.pop_back();
+    if (sequence >= from) keep(sequence);
     return sequence < end_;
   };
-  return walk_.advance(index, filters, at_most, begin, message,
-                       [](std::string_view, const subject_walk::entry&) {});
+  if (walk_.advance(index, filters, at_most, begin, message,
+                    [](std::string_view, const subject_walk::entry&) {}))
+    return true;
+  if (walk_.is_at_limit()) {
+    walk_.limit_messages(subject_walk::unlimited);
+    scan_.emplace(index, from, change_reports::unreported);
+  }
+  return false;
+}
+
+bool first_search::scan(const message_index& index, const subject_filters& filters, stream_seq from,
+                        size_t at_most) {
+  const auto how = scan_->advance(index, filters, at_most, [&](stream_seq sequence) {
+    if (sequence >= from) keep(sequence);
+  });
+  if (how != backward_scan::outcome::more) scan_.reset();
+  return how == backward_scan::outcome::done;
+}
+
+void first_search::keep(stream_seq match) {
+  if (match >= end_) return;
+  found_.push_back(match);
+  std::push_heap(found_.begin(), found_.end());
+  if (found_.size() <= most_) return;
+  std::pop_heap(found_.begin(), found_.end());
+  end_ = found_.back();
+  found_.pop_back();
 }
 
 std::vector<stream_seq> first_search::take() {

@@ -1,6 +1,10 @@
 // Searches that the index answers without a read. Each keeps its progress: call advance() with the
 // same filters until it returns true. The index may change between the calls.
 //
+// message_count and first_search work from the nearer end. Each follows the chains from the front
+// until that has cost the price of a backward_scan, and then scans. If the scan gives up, the walk
+// goes on where it has paused.
+//
 // Pure.
 #pragma once
 
@@ -11,18 +15,20 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/index/backward_scan.hpp"
 #include "storage/index/subject_walk.hpp"
 
 namespace troupe::storage {
 
-/// Counts the matching messages from a sequence on, in O(matching subjects + their messages before
-/// it). With each change reported, it is exact at its end, but for the messages that
-/// settle_observer has yet to hear of.
+/// Counts the matching messages from a sequence on, in O(matching subjects + the lesser of their
+/// messages before it and the sequences behind it). A filter such as `a.>` that covers all subjects
+/// costs as much as message_index::messages_from(). With each change reported, the count is exact
+/// at its end, but for the messages that settle_observer has yet to hear of.
 class message_count {
 public:
   /// Without reports it may count messages that go meanwhile and miss those that come, and a
   /// removal makes it walk over the later messages of one subject too.
-  enum class changes : uint8_t { reported, unreported };
+  using changes = change_reports;
 
   explicit message_count(stream_seq from, changes told = changes::reported)
       : from_(from), told_(told) {}
@@ -37,13 +43,19 @@ public:
   stream_seq first() const { return first_; }
 
 private:
+  bool walk(const message_index& index, const subject_filters& filters, size_t at_most);
+  bool scan(const message_index& index, const subject_filters& filters, size_t at_most);
+
   subject_walk walk_;
+  std::optional<backward_scan> scan_;
+  uint64_t scanned_ = 0;       // the messages in the part that scan_ has passed
+  stream_seq first_scanned_{}; // none of them is before it
   stream_seq from_, first_{};
   uint64_t messages_ = 0;
   uint64_t earlier_ = 0; // visited messages before from_, in the subject of the pause
+  stream_seq end_{};     // of the stream, at the first step
   changes told_;
   // Without reports.
-  stream_seq end_{};             // of the stream, at the first step
   uint64_t later_ = 0;           // the other visited messages of that subject
   std::optional<uint64_t> gone_; // sequences without a message at the last step, if it was settled
   bool is_stale_ = false;        // earlier_ may count removed messages
@@ -77,10 +89,18 @@ public:
   std::vector<stream_seq> take();
 
 private:
+  bool walk(const message_index& index, const subject_filters& filters, stream_seq from,
+            size_t at_most);
+  bool scan(const message_index& index, const subject_filters& filters, stream_seq from,
+            size_t at_most);
+  void keep(stream_seq match);
+
   subject_walk walk_;
+  std::optional<backward_scan> scan_;
   std::vector<stream_seq> found_; // a heap, the highest first
   stream_seq end_;
   size_t most_;
+  bool has_begun_ = false;
 };
 
 } // namespace troupe::storage

@@ -65,7 +65,6 @@ stream_seq message_index::last_live() const {
 }
 
 uint64_t message_index::messages_from(stream_seq from) const {
-  constexpr size_t slots_per_step = 32;
   if (from <= marks.live) return messages_;
   uint64_t count = 0;
   for (auto at = segments.rbegin(); at != segments.rend(); ++at) {
@@ -101,6 +100,7 @@ stream_seq message_index::next_counted(stream_seq sequence) const {
     if (next == stream_seq{}) break; // the entry names it as `last`, so it stays
     at.in->index.remove(at.slot, false);
     from.in->index.lead(from.slot, next);
+    ++unlinked_bridges_;
   }
   return {};
 }
@@ -193,6 +193,7 @@ void message_index::find_last(std::string_view subject, entry& e) const {
   for (stream_seq at = e.first; at != stream_seq{}; at = next_counted(at))
     e.last = at;
   end_chain(e.last);
+  ++cut_chains_;
   if (auto stored = subjects_.find(subject)) {
     stored->last = e.last;
     subjects_.put(subject, *stored);
@@ -356,27 +357,6 @@ void message_index::mark_removed(sequence_range range) {
 void message_index::find_first() {
   marks.live = messages_ == 0 ? marks.next : next_live(marks.live);
   forget_if_empty();
-}
-
-void message_index::recount(entry& e) {
-  spot before;
-  stream_seq at = e.first;
-  e.messages = 0;
-  while (at != stream_seq{}) {
-    const spot here = slot_of(at);
-    if (!here) break;
-    const stream_seq next = here.in->index.next_of_subject(here.slot);
-    if (here.in->index.live(here.slot)) {
-      if (e.messages++ == 0) e.first = at;
-      if (before) before.in->index.lead(before.slot, at);
-      e.last = at;
-      before = here;
-    } else {
-      here.in->index.remove(here.slot, false);
-    }
-    at = next;
-  }
-  if (before) before.in->index.lead(before.slot, {});
 }
 
 } // namespace troupe::storage

@@ -53,6 +53,9 @@ class message_index {
 public:
   using entry = subject_table::entry;
 
+  /// So many neighbouring slots cost as much as one step along a chain.
+  static constexpr size_t slots_per_step = 32;
+
   explicit message_index(medium kind) : kind_(kind) {}
 
   stream_marks marks;
@@ -78,6 +81,8 @@ public:
     size_t slot = 0;
     explicit operator bool() const { return in != nullptr; }
   };
+  /// Returns the last segment that does not begin behind the sequence, or else the first.
+  std::deque<std::shared_ptr<segment>>::const_iterator segment_from(stream_seq sequence) const;
   /// Nothing if there is no such message.
   spot find(stream_seq sequence) const;
   /// The first message at or after a sequence; marks.next if there is none.
@@ -90,6 +95,10 @@ public:
   bool is_counted(stream_seq sequence) const;
   /// After a message that its entry counts, the next one; 0 if there is none.
   stream_seq next_counted(stream_seq sequence) const;
+  /// Returns how many bridges the walks have unlinked so far.
+  uint64_t unlinked_bridges() const { return unlinked_bridges_; }
+  /// Returns how often find_last() has given a subject an earlier `last` so far.
+  uint64_t cut_chains() const { return cut_chains_; }
 
   /// Settles that subject first, so only the first call after a large removal is slow. Not during a
   /// visit.
@@ -134,15 +143,13 @@ public:
 private:
   friend class index_builder;
 
-  /// The last one that does not begin behind the sequence, or else the first.
-  std::deque<std::shared_ptr<segment>>::const_iterator segment_from(stream_seq sequence) const;
   struct record_sums {
     uint64_t count = 0, bytes = 0, with_headers = 0;
   };
   uint64_t accounted(const record_sums& records) const;
   /// Records that have just got their slots.
   void count_in(segment& in, const record_sums& records);
-  /// Their subjects count them until recount().
+  /// Changes only slots and sums: index_builder unlinks the messages later.
   void mark_removed(sequence_range range);
   void find_first();
   spot slot_of(stream_seq sequence) const;
@@ -154,7 +161,6 @@ private:
   void settle_entry(std::string_view subject, entry& e, size_t at_most) const;
   void unlink_bridges();
   void forget_if_empty();
-  void recount(entry& e);
 
   medium kind_;
   mutable subject_table subjects_;
@@ -165,6 +171,7 @@ private:
   std::string settled_to_;       // how far that pass is
   stream_seq settled_before_{}, settling_before_{};
   mutable std::vector<stream_seq> settled_; // scratch
+  mutable uint64_t unlinked_bridges_ = 0, cut_chains_ = 0;
   size_t new_bridges_ = 0;
   std::string unlinked_to_;  // the subject at which unlink_bridges() has paused
   stream_seq unlinked_at_{}; // and the message

@@ -20,14 +20,14 @@ namespace troupe::storage {
 
 /// Reads segment_summary::subjects.
 struct subject_cursor {
-  segment* in = nullptr;
-  stream_seq first{}; // of the segment
+  segment* in = nullptr; // null for the merged subjects of several
+  stream_seq first{};    // of the segment
   bool has_removals = false;
-  std::string encoded;
+  std::string encoded{};
   size_t at = 0;
-  std::string buffer;
-  std::string_view subject;
-  subject_table::entry entry;
+  std::string buffer{};
+  std::string_view subject{};
+  subject_table::entry entry{};
 };
 
 class subject_merge {

@@ -19,6 +19,7 @@ namespace troupe::storage {
 class subject_walk {
 public:
   using entry = message_index::entry;
+  static constexpr uint64_t unlimited = UINT64_MAX / 2;
 
   /// Takes about `at_most` steps, and at least one; true at the end. Always with the same filters.
   ///   begin(subject, entry) -> bool  whether to visit its messages. It comes a second time if the
@@ -28,6 +29,10 @@ public:
   template <class Begin, class Message, class End>
   bool advance(const message_index& index, const subject_filters& filters, size_t at_most,
                const Begin& begin, const Message& message, const End& end);
+
+  /// Has advance() pause once it has visited so many more messages than subjects from now on.
+  void limit_messages(uint64_t messages) { allowance_ = messages + 1; }
+  bool is_at_limit() const { return allowance_ == 0; }
 
   /// Of a matching subject: the walk does not come to it any more.
   bool has_passed(std::string_view subject) const { return is_done_ || subject < subject_; }
@@ -40,6 +45,7 @@ private:
   size_t range_ = 0;
   std::string subject_;  // where the next step begins
   stream_seq visited_{}; // its last visited message
+  uint64_t allowance_ = unlimited;
   bool is_done_ = false;
 };
 
@@ -61,11 +67,12 @@ bool subject_walk::advance(const message_index& index, const subject_filters& fi
     if (is_spent()) return pause(subject, {});
     ++index.steps;
     stream_seq at = std::exchange(visited_, {});
+    if (at == stream_seq{}) ++allowance_;
     if (at >= e.first && subject == subject_ && index.is_counted(at)) at = index.next_counted(at);
     else if (filters.matches(subject, index.steps) && begin(subject, e)) at = e.first;
     else return true;
     for (; at != stream_seq{} && message(at); at = index.next_counted(at))
-      if (is_spent()) return pause(subject, at);
+      if (--allowance_ == 0 || is_spent()) return pause(subject, at);
     end(subject, e);
     return true;
   };

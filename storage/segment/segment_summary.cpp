@@ -278,7 +278,7 @@ void put_summary_subject(std::string& out, std::string_view before, std::string_
   const size_t shared = common_bytes(before, subject);
   format::put_number(out, shared);
   format::put_sized(out, subject.substr(shared));
-  for (const uint32_t field : {state.messages, state.first, state.last - state.first})
+  for (const uint64_t field : {state.messages, state.first, state.last - state.first})
     format::put_number(out, field);
 }
 

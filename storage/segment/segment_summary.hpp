@@ -83,7 +83,7 @@ std::optional<std::vector<summary_message>> decode_messages(const segment_summar
                                                             stream_seq first);
 
 struct summary_subject {
-  uint32_t messages, first, last; // the two as distances
+  uint64_t messages, first, last; // the two as distances
 };
 /// Appends the subject that follows `before` to segment_summary::subjects.
 void put_summary_subject(std::string& out, std::string_view before, std::string_view subject,

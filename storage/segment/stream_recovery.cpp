@@ -33,7 +33,10 @@ public:
     }
     join_ranges(erased_);
     if (auto done = visit_segments(); !done) return done.error();
-    builder_.finish(live_);
+    const auto again = [&](size_t position) {
+      return summary_of(found->segments[position], *index_.segments[position]);
+    };
+    if (auto done = builder_.finish(live_, again); !done) return done.error();
     report_.live = live_;
     report_damage();
     if (auto done = erase_again(); !done) return done.error();

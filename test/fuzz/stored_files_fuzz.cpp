@@ -110,7 +110,7 @@ struct stored_case {
     message_index index{medium::disk};
     index_builder builder{index};
     builder.add(std::make_shared<segment>(file.header, "1.seg"), *read);
-    builder.finish(read->marks.live);
+    require(static_cast<bool>(builder.finish(read->marks.live, {})));
     std::string before;
     index.subjects().visit("", [&](std::string_view subject, const auto&) {
       require(subject.compare(before) >= 0 && index.subjects().find(subject));
