@@ -40,9 +40,14 @@ def written_bytes(pid: int) -> int:
     return int(pathlib.Path(f"/proc/{pid}/io").read_text().split("\nwrite_bytes:")[1].split()[0])
 
 
-def evict(folder: str) -> None:
-    """Takes the files below `folder` out of the page cache."""
+def clean(folder: str, advice: int = os.POSIX_FADV_NORMAL) -> None:
+    """Syncs the files below `folder`, so that the next write to a page counts in `written_bytes`."""
     for path in pathlib.Path(folder).rglob("*"):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb") as file:
             os.fdatasync(file.fileno())
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            os.posix_fadvise(file.fileno(), 0, 0, advice)
+
+
+def evict(folder: str) -> None:
+    """Takes the files below `folder` out of the page cache."""
+    clean(folder, os.POSIX_FADV_DONTNEED)

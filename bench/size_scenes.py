@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from disk import evict
+from disk import clean, evict
 from size_stage import Stage
 
 # isort: split
@@ -16,6 +16,7 @@ from harness import RawClient, free_port
 MB = 1e6
 UNITS = {"ms": 1e-3, "µs": 1e-6, "KB": 1e3, "MB": MB, "": 1}
 PAGE = 4096
+FAIR, WON = 0.7, 1  # times better: the least of a row of CPU or memory, and of one that must not be lost
 HOUR = 3600 * 10**9
 R3 = {"num_replicas": 3}
 
@@ -24,7 +25,7 @@ class Row(NamedTuple):
     what: str
     value: float  # in seconds, bytes or pieces; less is better
     unit: str
-    is_gated: bool = True
+    least: float = FAIR  # times better, for the gate
     floor: float = 0  # of bytes written, which are judged against it
 
 
@@ -37,7 +38,7 @@ def scaled(full: int, share: float) -> int:
 
 def written(what: str, total: float, size: int) -> Row:
     """A durable write dirties a page of each replica's log, and the message then goes to its stream."""
-    return Row(what, total, "KB", is_gated=False, floor=3 * (PAGE + size))
+    return Row(what, total, "KB", least=0, floor=3 * (PAGE + size))
 
 
 def from_sequence(name: str, subject: str, first: int) -> dict[str, object]:
@@ -63,7 +64,7 @@ def long_stream(stage: Stage, share: float) -> Rows:
         stage.settle()
         stage.stop(end)
         stage.resume()
-        yield Row(f"a start after {how}, until healthy", stage.used().cpu, "ms")
+        yield Row(f"a start after {how}, until healthy", stage.used().cpu, "ms", WON if end == signal.SIGKILL else FAIR)
         stage.connect()
         for n in range(10):
             stage.do("work", name="S", consumer={"durable_name": f"c{n}"}, count=1)
@@ -72,7 +73,7 @@ def long_stream(stage: Stage, share: float) -> Rows:
 
 def backlog(stage: Stage, share: float) -> Rows:
     count, rate = scaled(2_000_000, share), 1000
-    seconds = max(10 * share, 1)
+    seconds = max(20 * share, 1)
     stage.start()
     stage.connect()
     stage.do("streams", subject="e.>", stream={"name": "S"})
@@ -80,9 +81,11 @@ def backlog(stage: Stage, share: float) -> Rows:
     stage.settle()
     evict(stage.folder)
     paced = {"subject": "e.#", "subjects": 1000, "count": int(rate * seconds), "rate": rate, "bytes": 128}
-    yield Row("p99 of a PubAck at 1,000 /s", stage.do("pace", **paced), "ms", is_gated=False)
-    stage.second_client().do("drain", name="S", rate=count / seconds)
-    yield Row(f"the same while a consumer drains {count:,} KB that are not cached", stage.do("pace", **paced), "ms")
+    yield Row("p99 of a PubAck at 1,000 /s", stage.do("pace", **paced), "ms", least=0)
+    reader, began = stage.second_client(), time.monotonic()
+    reader.do("drain", name="S", rate=count / seconds)
+    yield Row(f"the same while a consumer drains {count:,} KB that are not cached", stage.do("pace", **paced), "ms", WON)
+    yield Row("that consumer's time for a message, by the clock", (time.monotonic() - began) / reader.do("drained"), "µs")
 
 
 def many_streams(stage: Stage, share: float) -> Rows:
@@ -92,14 +95,16 @@ def many_streams(stage: Stage, share: float) -> Rows:
     stage.connect()
     stage.do("streams", subject="s#", count=count, stream={"name": "S#", **R3})
     stage.do("publish", count=count, inflight=16, **spread)
-    yield Row(f"memory of {count:,} streams with 3 replicas", stage.memory(), "MB")
-    yield Row("their descriptors", stage.descriptors(), "", is_gated=False)
+    yield Row(f"memory of {count:,} streams with 3 replicas", stage.memory(), "MB", WON)
+    yield Row("their descriptors", stage.descriptors(), "", least=0)
     time.sleep(5)
     before = stage.used()
     time.sleep(5)
-    yield Row("their idle second", (stage.used().cpu - before.cpu) / 5, "ms")
+    yield Row("their idle second", (stage.used().cpu - before.cpu) / 5, "ms", WON)
+    clean(stage.folder)
     yield written("written for a publish of 200 B to them, at 200 /s", stage.cost("pace", linger=3, count=2000, rate=200, **spread).written / 2000, 200)
     yield Row("a publish to them, with 256 in flight", stage.cost("publish", count=20_000, inflight=256, **spread).cpu / 20_000, "µs")
+    yield Row("publishes that had to be repeated", stage.do("repeats"), "", least=0)
 
 
 def watchers(stage: Stage, share: float) -> Rows:
@@ -108,8 +113,9 @@ def watchers(stage: Stage, share: float) -> Rows:
     stage.connect()
     stage.do("bucket", name="B", stream=R3)
     stage.do("put", count=1, rate=1, bytes=100)
-    yield Row("an ordered consumer comes and goes, 3 replicas", stage.cost("ordered", name="KV_B", subject="$KV.B.>", count=count).cpu / count, "ms")
-    yield Row(f"one of {count} watchers begins", stage.cost("watch", count=count).cpu / count, "ms")
+    yield Row("an ordered consumer comes and goes, 3 replicas", stage.cost("ordered", name="KV_B", subject="$KV.B.>", count=count).cpu / count, "ms", WON)
+    yield Row(f"one of {count} watchers begins", stage.cost("watch", count=count).cpu / count, "ms", WON)
+    clean(stage.folder)
     yield written("written for a put that they see, at 10 /s", stage.cost("put", linger=3, count=50, rate=10, bytes=100).written / 50, 100)
 
 
@@ -125,18 +131,18 @@ def interest(stage: Stage, share: float) -> Rows:
     yield Row(f"a consumer comes and goes, interest stream with {count:,} messages", cost.cpu, "ms")
     stage.do("fetch", name="S", consumer=worker, count=count // 10)
     cost = stage.cost("work", name="S", consumer=worker, count=count // 10, linger=1)
-    yield Row(f"a job beside {count // 10:,} pending acks there", cost.cpu / (count // 10), "µs")
+    yield Row(f"a job beside {count // 10:,} pending acks there", cost.cpu / (count // 10), "µs", WON)
 
 
 def subscriptions(cores: int) -> Callable[[Stage, float], Rows]:
     def scene(stage: Stage, share: float) -> Rows:
-        count = scaled(200_000, share)
+        count, least = scaled(200_000, share), WON if cores == 2 else FAIR
         stage.start(cores=cores, jetstream=None)
         stage.connect(124)
         before = stage.memory()
         stage.do("subscribe", count=count)
-        yield Row(f"memory of one of {count:,} subscriptions, {cores} cores", (stage.memory() - before) / count, "KB")
-        yield Row("SUB and UNSUB beside them", stage.cost("resubscribe", count=5000).cpu / 5000, "µs")
+        yield Row(f"memory of one of {count:,} subscriptions, {cores} cores", (stage.memory() - before) / count, "KB", least)
+        yield Row("SUB and UNSUB beside them", stage.cost("resubscribe", count=5000).cpu / 5000, "µs", least)
 
     return scene
 
@@ -161,7 +167,7 @@ def used_subjects(stage: Stage, share: float) -> Rows:
     stage.connect(2 * len(names), sorted(2 * names))
     stage.do("touch", subject="device.#.state", subjects=count, count=2)
     stage.do("close")
-    time.sleep(60 * share)
+    time.sleep(3 * stage.rest)
     yield Row(f"memory left by an account that has used {count:,} subjects", max(stage.memory() - before, PAGE) / len(names), "KB")
 
 
@@ -170,9 +176,9 @@ def objects(stage: Stage, share: float) -> Rows:
     stage.start(3)
     stage.connect()
     cost = stage.cost("put-objects", name="O", count=8, bytes=size, stream=R3)
-    yield Row(f"a put of 1 MB, 8 objects of {size / MB:g} MB with 3 replicas", cost.cpu / (8 * size / MB), "ms")
-    yield Row("a get of 1 MB", stage.cost("get-objects", name="O", count=8).cpu / (8 * size / MB), "ms", is_gated=False)
-    yield Row("their peak of memory", stage.memory("VmHWM"), "MB")
+    yield Row(f"a put of 1 MB, 8 objects of {size / MB:g} MB with 3 replicas", cost.cpu / (8 * size / MB), "ms", WON)
+    yield Row("a get of 1 MB", stage.cost("get-objects", name="O", count=8).cpu / (8 * size / MB), "ms", least=0)
+    yield Row("their peak of memory", stage.memory("VmHWM"), "MB", WON)
 
 
 def encrypted(stage: Stage, share: float) -> Rows:
@@ -181,13 +187,13 @@ def encrypted(stage: Stage, share: float) -> Rows:
     stage.connect()
     stage.do("streams", subject="e.>", stream={"name": "S", "compression": "s2"})
     cost = stage.cost("fill", subject="e.#", subjects=1000, count=count, bytes=200, linger=2)
-    yield Row(f"one of {count:,} publishes, compressed and encrypted", cost.cpu / count, "µs")
+    yield Row(f"one of {count:,} publishes, compressed and encrypted", cost.cpu / count, "µs", WON)
     for name, origin in (("mirror", {"mirror": {"name": "S"}}), ("source", {"sources": [{"name": "S"}]})):
         before = stage.settle()
         stage.do("streams", stream={"name": name, "compression": "s2", **origin})
         stage.do("await", name=name, count=count)
-        yield Row(f"its copy to a {name}", (stage.settle().cpu - before.cpu) / count, "µs")
-    yield Row("a get of any of them", stage.cost("get", name="S", sequence=count, count=300).cpu / 300, "µs")
+        yield Row(f"its copy to a {name}", (stage.settle().cpu - before.cpu) / count, "µs", WON)
+    yield Row("a get of any of them", stage.cost("get", name="S", sequence=count, count=300).cpu / 300, "µs", WON)
 
 
 def keys(stage: Stage, share: float) -> Rows:
@@ -196,11 +202,11 @@ def keys(stage: Stage, share: float) -> Rows:
     stage.connect()
     stage.do("bucket", name="B")
     stage.do("fill", subject="$KV.B.device.#", subjects=count, count=count, bytes=100)
-    yield Row(f"memory of {count:,} keys", stage.memory(), "MB")
-    yield Row("their list", stage.cost("keys", count=count).cpu, "ms")
+    yield Row(f"memory of {count:,} keys", stage.memory(), "MB", WON)
+    yield Row("their list", stage.cost("keys", count=count).cpu, "ms", WON)
     stage.stop(signal.SIGKILL)
     stage.resume()
-    yield Row("their start after kill -9", stage.used().cpu, "ms")
+    yield Row("their start after kill -9", stage.used().cpu, "ms", WON)
 
 
 def leaves(stage: Stage, share: float) -> Rows:
@@ -217,8 +223,8 @@ def leaves(stage: Stage, share: float) -> Rows:
             peers[-1].send("".join(f"LS+ edge.{n}.{k}\r\n" for k in range(10))).read_to_fence()
         for peer in peers:
             peer.read_to_fence()
-        yield Row(f"one of {count} leaf nodes joins", (stage.used().cpu - before.cpu) / count, "ms")
-        yield Row("memory with them", stage.memory(), "MB")
+        yield Row(f"one of {count} leaf nodes joins", (stage.used().cpu - before.cpu) / count, "ms", WON)
+        yield Row("memory with them", stage.memory(), "MB", WON)
 
 
 SCENES: dict[str, Callable[[Stage, float], Rows]] = {

@@ -44,9 +44,9 @@ class Client(contextlib.ExitStack):
 
 
 class Stage(contextlib.ExitStack):
-    def __init__(self, binary: str, program: str) -> None:
+    def __init__(self, binary: str, program: str, rest: float) -> None:
         super().__init__()
-        self.binary, self.program = binary, program
+        self.binary, self.program, self.rest = binary, program, rest
         self.folder = self.enter_context(tempfile.TemporaryDirectory(prefix="size-"))
         self.servers: list[Server] = []
         self.configs: list[str] = []
@@ -122,8 +122,9 @@ class Stage(contextlib.ExitStack):
         return Cost(after.cpu - before.cpu, after.written - before.written)
 
     def memory(self, field: str = "RssAnon") -> int:
-        """Returns a field of /proc/PID/status in bytes, summed over the nodes."""
+        """Returns a field of /proc/PID/status in bytes, summed over the nodes, when they have rested."""
         self.settle()
+        time.sleep(self.rest)
         lines = (line for s in self.servers for line in pathlib.Path(f"/proc/{s.pid}/status").read_text().splitlines())
         return sum(int(line.split()[1]) * 1024 for line in lines if line.startswith(field + ":"))
 

@@ -70,8 +70,11 @@ class Gates(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("go"), "needs Go")
     def test_size(self):
-        done = python("size", server_binary(), server_binary(), "--scenes", "long-stream", "--shares", "0.001", "--gate", "1000")
-        self.expect(done, 1, "is missed:\nlong-stream at 0.001: memory with 20,000 stored messages\n")
+        slow = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "slow"
+        slow.write_text(f'#!/bin/sh\nn=0; while [ $n -lt 200000 ]; do n=$((n + 1)); done\nexec {server_binary()} "$@"\n')
+        slow.chmod(0o755)
+        done = python("size", slow, server_binary(), "--scenes", "long-stream", "--shares", "0.001", "--gate")
+        self.expect(done, 1, "\nlong-stream at 0.001: a start after a stop, until healthy\n")
         self.assertEqual(done.stdout.count("until 10 filtered consumers deliver |"), 2)
 
     @unittest.skipUnless(shutil.which("strace"), "needs strace")

@@ -39,7 +39,7 @@ var (
 		"touch": touch, "streams": createStreams, "await": awaitMessages, "fill": fill, "publish": publish, "pace": pace,
 		"get": get, "consumer": createConsumer, "visit": visit, "fetch": fetch, "work": work, "drain": drain,
 		"bucket": createBucket, "watch": watch, "put": put, "keys": keys, "ordered": ordered,
-		"put-objects": putObjects, "get-objects": getObjects,
+		"put-objects": putObjects, "get-objects": getObjects, "repeats": repeats, "drained": countDrained,
 	}
 	conns []*nats.Conn
 	js    jetstream.JetStream // of the first connection

@@ -2,23 +2,35 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// letters returns a payload that compresses to about half.
-func letters(size int) []byte {
-	body := make([]byte, size)
-	for i := range body {
-		body[i] = 'a' + byte(rand.N(16))
+var repeated, drained atomic.Int64
+
+// text has 16 letters in a random order, and is longer than what a compression looks back on.
+var text = sync.OnceValue(func() []byte {
+	all := make([]byte, 64<<20)
+	for i := range all {
+		all[i] = 'a' + byte(rand.N(16))
 	}
-	return body
+	return all
+})
+
+// letters returns a payload from anywhere in text, which repeats only beyond its size.
+func letters(size int) []byte {
+	if size >= len(text()) {
+		return bytes.Repeat(text(), size/len(text())+1)[:size]
+	}
+	return text()[rand.N(len(text())-size):][:size]
 }
 
 // sideBySide calls work with each number below count, from so many goroutines.
@@ -57,12 +69,12 @@ func awaitMessages(s step) any {
 
 // fill publishes quickly: only each 2,000th message has a PubAck. It returns the last sequence.
 func fill(s step) any {
-	body, last := letters(s.Bytes), uint64(0)
+	last := uint64(0)
 	for n := range s.Count {
 		if n%2000 == 1999 || n == s.Count-1 {
-			last = must(js.Publish(ctx, s.subject(n), body)).Sequence
+			last = must(js.Publish(ctx, s.subject(n), letters(s.Bytes))).Sequence
 		} else {
-			check(conns[0].Publish(s.subject(n), body))
+			check(conns[0].Publish(s.subject(n), letters(s.Bytes)))
 		}
 	}
 	expect("last sequence", last, s.Sequence+uint64(s.Count))
@@ -70,8 +82,17 @@ func fill(s step) any {
 }
 
 func publishOne(subject string, body []byte) {
-	patiently(func(try context.Context) (*jetstream.PubAck, error) { return js.Publish(try, subject, body) })
+	patiently(func(try context.Context) (*jetstream.PubAck, error) {
+		ack, err := js.Publish(try, subject, body)
+		if err != nil {
+			repeated.Add(1)
+		}
+		return ack, err
+	})
 }
+
+// repeats returns how often a publish has failed, and was sent again.
+func repeats(step) any { return repeated.Load() }
 
 func publish(s step) any {
 	sideBySide(s.Count, s.InFlight, func(n int) { publishOne(s.subject(n), letters(s.Bytes)) })
@@ -81,6 +102,7 @@ func publish(s step) any {
 // pace publishes at a fixed rate, and returns the p99 in seconds from the planned sending to the PubAck.
 func pace(s step) any {
 	var all sync.WaitGroup
+	text()
 	took, began := make([]time.Duration, s.Count), time.Now()
 	for n := range s.Count {
 		planned := began.Add(time.Duration(float64(n) / s.Rate * float64(time.Second)))
@@ -151,13 +173,14 @@ func work(s step) any {
 // drain reads the stream from its start at Rate messages a second, and goes on behind the following steps.
 func drain(s step) any {
 	consumer := must(js.OrderedConsumer(ctx, s.Name, jetstream.OrderedConsumerConfig{}))
-	began, read := time.Now(), 0.0
+	began := time.Now()
 	must(consumer.Consume(func(jetstream.Msg) {
-		read++
-		time.Sleep(time.Until(began.Add(time.Duration(read / s.Rate * float64(time.Second)))))
-	}))
+		time.Sleep(time.Until(began.Add(time.Duration(float64(drained.Add(1)) / s.Rate * float64(time.Second)))))
+	}, jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) { check(err) })))
 	return nil
 }
+
+func countDrained(step) any { return drained.Load() }
 
 // ordered reads one message by a new ordered consumer, Count times.
 func ordered(s step) any {
