@@ -13,6 +13,8 @@ constexpr std::string_view id_file_magic = "TRPids\r\n";
 constexpr uint16_t id_file_format = 1;
 /// Bounds the bytes that each save writes again.
 constexpr size_t most_latest_ids = 2048;
+/// Bounds the memory of a save, which copies the ids of a file four times.
+constexpr size_t ids_of_piece = size_t{256} * 1024;
 
 stream_seq highest_sequence(const std::vector<stored_id>& ids) {
   return ids.empty() ? stream_seq{} : std::ranges::max(ids, {}, &stored_id::sequence).sequence;
@@ -97,11 +99,32 @@ result<void> id_files::write_latest(const std::string& path, bool lists_others) 
   return done;
 }
 
-result<void> id_files::write_all() {
-  if (latest_.size() > most_latest_ids) {
-    if (auto done = write_latest(path_of(last_number_ + 1), false); !done) return done;
-    earlier_[++last_number_] = highest_sequence(std::exchange(latest_, {}));
+result<void> id_files::spill() {
+  if (auto done = write_latest(path_of(last_number_ + 1), false); !done) return done;
+  earlier_[++last_number_] = highest_sequence(std::exchange(latest_, {}));
+  return {};
+}
+
+result<void> id_files::take(const shared_id_pages& pages) {
+  size_t count = latest_.size();
+  for (const auto& page : pages)
+    count += page->size();
+  bool spills = count > ids_of_piece
+                && files_.system->free_bytes(files_.directory) >= count * sizeof(stored_id);
+  for (const auto& page : pages) {
+    if (spills && latest_.size() + page->size() > ids_of_piece) {
+      result<void> done = spill();
+      if (is_no_space(done)) spills = false;
+      else if (!done) return done;
+    }
+    latest_.insert(latest_.end(), page->begin(), page->end());
   }
+  return {};
+}
+
+result<void> id_files::write_all() {
+  if (latest_.size() > most_latest_ids)
+    if (auto done = spill(); !done) return done;
   if (auto done = write_latest(head_path(), true); !done) return done;
   is_behind_ = false;
   for (const std::string& path : std::exchange(obsolete_, {}))
@@ -117,8 +140,8 @@ result<void> id_files::save(const id_save& order) {
   for (const auto& [number, highest] : earlier_)
     if (goes(highest)) obsolete_.push_back(path_of(number));
   std::erase_if(earlier_, [&](const auto& one) { return goes(one.second); });
-  latest_.insert(latest_.end(), order.ids.begin(), order.ids.end());
   is_behind_ = true;
+  if (auto done = take(order.ids); !done) return done;
   if (auto done = write_all(); !is_no_space(done)) return done;
   if (order.ids.empty()) return {};
   const auto renamed = files_.system->rename(head_path(), partial_path());

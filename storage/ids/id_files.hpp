@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "protocol/result.hpp"
+#include "storage/ids/id_ledger.hpp"
 #include "storage/ids/stored_id.hpp"
 #include "storage/segment/segment_file.hpp"
 
@@ -18,7 +19,7 @@ namespace troupe::storage {
 
 /// The share of one job in the files.
 struct id_save {
-  std::vector<stored_id> ids;
+  shared_id_pages ids;
   stream_seq forgotten{};    // the ids up to here may go
   bool is_first = false;     // the stream has never had these files
   bool replaces_all = false; // `ids` has all that are to stay
@@ -54,6 +55,10 @@ private:
   /// Adds to `out`, and returns the ids of this file.
   result<std::vector<stored_id>> read(const std::string& path, loaded_ids& out);
   result<void> write_latest(const std::string& path, bool lists_others);
+  /// Moves the latest ids to the next `<n>.ids`.
+  result<void> spill();
+  /// Adds to the latest ids, and spills them piece by piece if there is room for all.
+  result<void> take(const shared_id_pages& pages);
   result<void> write_all();
 
   stream_files files_;

@@ -22,31 +22,26 @@ result<void> stream_ids::open(const stream_files& files, int64_t since, stream_s
     if (id.time >= since && id.sequence <= last) ledger_.add(id);
   }
   for (const stored_id& id : std::exchange(report.ids, {}))
-    if (id.time >= since && id.sequence <= last) add(id);
+    if (id.time >= since && id.sequence <= last) note(id);
   return {};
 }
 
 void stream_ids::inherit(stream_ids& earlier, stream_seq last) {
   if (earlier.has_losses_ || (files_ && !has_losses_)) return;
-  ledger_ = std::exchange(earlier.ledger_, {});
+  std::swap(ledger_, earlier.ledger_);
   ledger_.forget_after(last);
   has_losses_ = false;
 }
 
-bool stream_ids::add(const stored_id& id) {
+bool stream_ids::note(const stored_id& id) {
   if (!ledger_.add(id)) return false;
   unsaved_ = std::min(unsaved_, id.sequence);
   return true;
 }
 
-bool stream_ids::note(std::string_view id, stream_seq sequence, int64_t time) {
-  return add({sequence, time, hash_of_id(id)});
-}
-
-bool stream_ids::keep(std::string_view id, stream_seq sequence, int64_t time) {
-  const stored_id one{sequence, time, hash_of_id(id)};
-  if (!add(one)) return false;
-  if (files_) unrecorded_.push_back(one);
+bool stream_ids::keep(const stored_id& id) {
+  if (!note(id)) return false;
+  if (files_) unrecorded_.push_back(id);
   return true;
 }
 
@@ -64,11 +59,11 @@ std::optional<id_save> stream_ids::plan_save(stream_seq end) {
     end = format::max_sequence;
     has_losses_ = false;
   }
-  if (unsaved_ < end) save.ids = ledger_.between(std::exchange(unsaved_, end), end);
+  if (unsaved_ < end) save.ids = ledger_.share(std::exchange(unsaved_, end), end);
   const bool has_expired = last_saved_ != stream_seq{} && last_saved_ <= save.forgotten;
   if (save.ids.empty() && !has_expired && !save.replaces_all) return std::nullopt;
   if (has_expired) last_saved_ = {};
-  if (!save.ids.empty()) last_saved_ = std::max(last_saved_, save.ids.back().sequence);
+  if (!save.ids.empty()) last_saved_ = std::max(last_saved_, save.ids.back()->back().sequence);
   has_files_ = true;
   return save;
 }

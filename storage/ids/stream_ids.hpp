@@ -32,13 +32,22 @@ public:
   void inherit(stream_ids& earlier, stream_seq last);
 
   /// Of a message that was appended. False: it is known.
-  bool note(std::string_view id, stream_seq sequence, int64_t time);
+  bool note(const stored_id& id);
+  bool note(std::string_view id, stream_seq sequence, int64_t time) {
+    return note({sequence, time, hash_of_id(id)});
+  }
   /// The same for an id that no message of this store carries.
-  bool keep(std::string_view id, stream_seq sequence, int64_t time);
+  bool keep(const stored_id& id);
+  bool keep(std::string_view id, stream_seq sequence, int64_t time) {
+    return keep({sequence, time, hash_of_id(id)});
+  }
   /// Only this call lets ids leave the disk, so an opening by a wrong clock deletes none.
   void forget_through(stream_seq last) { ledger_.forget_through(last); }
+  void free_forgotten(size_t max_pages) { ledger_.free_forgotten(max_pages); }
   stream_seq last_saved() const { return last_saved_; }
   const id_ledger& ledger() const { return ledger_; }
+  /// Gives up the ids of a store that takes no further job, so that another thread can free them.
+  id_ledger take_ledger() { return std::exchange(ledger_, {}); }
 
   // For the writer.
 
@@ -52,8 +61,6 @@ public:
   const std::shared_ptr<id_files>& files() const { return files_; }
 
 private:
-  bool add(const stored_id& id);
-
   id_ledger ledger_;
   std::shared_ptr<id_files> files_;
   std::vector<stored_id> unrecorded_;

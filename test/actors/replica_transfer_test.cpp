@@ -31,7 +31,8 @@ struct stream_copy {
     REQUIRE(disk.make_directory(options.directory));
     stream_config config;
     config.duplicate_window = 1h;
-    auto store = open_store(disk, options, config.duplicate_window, 0);
+    auto store =
+        open_store(disk, options, config.duplicate_window, 0, clock_trust::system, id_form::text);
     auto consumers = storage::consumer_log::open_replicated(disk, options.directory, nullptr);
     REQUIRE((store && consumers));
     log = std::move(*consumers);
@@ -461,7 +462,7 @@ TEST_CASE("recall: it begins anew with the next leader, and ignores other answer
 }
 
 TEST_CASE("recall: an id keeps its position, and an earlier use does not replace it") {
-  dedupe_table ids(10ns);
+  dedupe_table ids(10ns, id_form::text);
   ids.add("a", stream_seq{2}, 1);
   ids.add("b", stream_seq{3}, 5);
   ids.add("c", stream_seq{4}, 6);

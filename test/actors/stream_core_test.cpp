@@ -28,6 +28,48 @@ TEST_CASE("stream core: an id that comes again outlives its older entry", "[jets
   CHECK(ids.find("c", 15) == stream_seq{2});
 }
 
+TEST_CASE("stream core: ids that are read after a step of the clock keep their window",
+          "[jetstream]") {
+  stream_fixture f;
+  f.step_clock(GENERATE(1h, -1h));
+  f.publish("a", "Nats-Msg-Id: 1");
+  REQUIRE(f.core->store().commit_here());
+  const bool keeps_ids = GENERATE(false, true);
+  // The table that is not used goes to the caller, and so does a ledger.
+  const retired_ids retired = f.core->replace(f.open(), keeps_ids);
+  CHECK((retired.table.size() == 1 && retired.ledger.page_count() == 1));
+  f.pass(9s);
+  CHECK(f.publish("a", "Nats-Msg-Id: 1") == R"({"stream":"S","seq":1,"duplicate": true})");
+  f.pass(1s);
+  CHECK(f.publish("a", "Nats-Msg-Id: 1") == R"({"stream":"S","seq":2})");
+}
+
+TEST_CASE("stream core: a successor inherits the ids of removed messages, and no uncommitted one",
+          "[jetstream]") {
+  constexpr std::uint64_t removed = 5000; // several pages
+  stream_fixture f;
+  f.step_clock(1h);
+  const auto publish = [&](std::uint64_t n) {
+    return f.publish("a", "Nats-Msg-Id: " + std::to_string(n));
+  };
+  for (std::uint64_t n = 1; n <= removed; ++n)
+    publish(n);
+  f.core->store().remove_before(stream_seq{removed + 1});
+  f.core->store().shrink();
+  REQUIRE(f.core->store().commit_here());
+  publish(removed + 1);
+  const carried_ids carried = f.core->take_ids();
+  f.start();
+  REQUIRE(f.core->store().ids().ledger().page_count() == 0);
+  f.core->inherit_ids(carried);
+  f.pass(9s);
+  for (const std::uint64_t n : {std::uint64_t{1}, removed / 2, removed})
+    CHECK(has(publish(n), ":" + std::to_string(n) + R"(,"duplicate": true)"));
+  CHECK(publish(removed + 1) == R"({"stream":"S","seq":5001})");
+  f.pass(1s);
+  CHECK(publish(1) == R"({"stream":"S","seq":5002})");
+}
+
 TEST_CASE("stream core: the last id is that of the last message", "[jetstream]") {
   stream_fixture f;
   f.publish("a", "Nats-Msg-Id: 1");

@@ -1,5 +1,7 @@
 // Message ids outlive their messages: over crashes, on a full disk, and with damage noticed.
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "storage/stream_store.hpp"
 #include "test/catch.hpp"
@@ -184,4 +186,58 @@ TEST_CASE("ids: a purge frees a disk that has no room for them") {
   REQUIRE(f.commit());
   f.open();
   CHECK((f.known() == 300 && !f.store->ids().has_losses()));
+}
+
+TEST_CASE("ids: a save shares the pages of the ledger, and sees no later change") {
+  constexpr uint64_t last = 20'000;
+  id_ledger ledger;
+  for (uint64_t n = 2; n <= last; n += 2)
+    ledger.add({stream_seq{n}, 0, {}});
+  const shared_id_pages saved = ledger.share(stream_seq{10}, stream_seq{last - 10});
+  const auto is_copy = [](const auto& page) { return page.use_count() == 1; };
+  CHECK(std::ranges::count_if(saved, is_copy) == 2);
+  CHECK(ledger.add({stream_seq{5001}, 0, {}}));
+  ledger.forget_after(stream_seq{9000});
+  CHECK(ledger.between({}, format::max_sequence).size() == 4501);
+  std::vector<uint64_t> found, expected;
+  for (const auto& page : saved)
+    for (const stored_id& id : *page)
+      found.push_back(value(id.sequence));
+  for (uint64_t n = 10; n < last - 10; n += 2)
+    expected.push_back(n);
+  CHECK((found == expected));
+}
+
+TEST_CASE("ids: a large save writes several files, or waits for room") {
+  constexpr uint64_t count = 300'000;
+  id_ledger ledger;
+  for (uint64_t n = 1; n <= count; ++n)
+    ledger.add({stream_seq{n}, 0, {}});
+  storage::test::faulty_file_system disk(1);
+  REQUIRE(disk.make_directory("/s"));
+  stream_files place{};
+  place.system = &disk;
+  place.directory = "/s";
+  id_files files(place);
+  const bool is_full = GENERATE(false, true);
+  disk.space = (is_full ? count / 2 : 2 * count) * sizeof(stored_id);
+  REQUIRE((files.create() && files.save({ledger.share({}, format::max_sequence)})));
+  CHECK(disk.list("/s")->size() == (is_full ? 1U : 3U));
+  disk.space = 2 * count * sizeof(stored_id);
+  REQUIRE(files.catch_up());
+  const auto loaded = id_files(place).load(true);
+  CHECK((loaded && loaded->damaged.empty() && loaded->ids.size() == count));
+}
+
+TEST_CASE("ids: a ledger forgets at once, and frees in steps") {
+  id_ledger ledger;
+  for (uint64_t page = 1; page <= 100; ++page)
+    ledger.add({stream_seq{page * 1024}, 0, {}});
+  ledger.forget_through(stream_seq{uint64_t{99} * 1024});
+  CHECK(ledger.between({}, format::max_sequence).size() == 1);
+  CHECK(ledger.share({}, format::max_sequence).size() == 1);
+  ledger.free_forgotten(48);
+  CHECK((ledger.page_count() == 50 && ledger.has_forgotten_pages()));
+  ledger.free_forgotten(SIZE_MAX);
+  CHECK((ledger.page_count() == 1 && !ledger.has_forgotten_pages()));
 }

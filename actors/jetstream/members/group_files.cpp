@@ -41,11 +41,12 @@ void report_consumer_damage(const storage::consumer_log& consumers,
 }
 
 storage::apply_listener listener_of_ids(storage::stream_ids& ids) {
-  return {[&ids](const storage::message_view& m) {
-            const std::string_view id = read_publish_headers(m.headers).msg_id;
-            if (!id.empty()) ids.note(id, m.sequence, m.time);
-          },
-          std::bind_front(&storage::stream_ids::keep, &ids)};
+  return {
+      [&ids](const storage::message_view& m) {
+        const std::string_view id = read_publish_headers(m.headers).msg_id;
+        if (!id.empty()) ids.note(id, m.sequence, m.time);
+      },
+      [&ids](std::string_view id, stream_seq seq, std::int64_t time) { ids.keep(id, seq, time); }};
 }
 
 } // namespace

@@ -116,10 +116,10 @@ void stream_replica::on_reopened(const error* failure) {
   if (failure != nullptr) on_failure(failure->code == errc::limit_exceeded);
 }
 
-void stream_replica::replace_store(opened_store next, storage::hole_kind hole) {
+retired_ids stream_replica::replace_store(opened_store next, storage::hole_kind hole) {
   s_.service.unload();
   // The table lacks the ids of mended messages; a peer has those of the removed ones.
-  s_.core.replace(std::move(next), hole == storage::hole_kind::none);
+  return s_.core.replace(std::move(next), hole == storage::hole_kind::none);
 }
 
 void stream_replica::check_files() {

@@ -47,7 +47,7 @@ public:
   /// A replica that waited behind long compactions would be missed at the next election.
   reopening plan_reopening() const override { return {s_.setup.tools->readers, repair_.order()}; }
   void on_reopened(const error* failure) override;
-  void replace_store(opened_store next, storage::hole_kind hole) override;
+  retired_ids replace_store(opened_store next, storage::hole_kind hole) override;
   bool is_log_full() const override { return is_log_full_; }
   bool is_quorum_full() const override { return room_.decided().is_quorum_full(); }
 

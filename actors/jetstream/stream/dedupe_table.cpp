@@ -1,64 +1,74 @@
 #include "actors/jetstream/stream/dedupe_table.hpp"
 
-#include "actors/jetstream/stream/wall_time.hpp"
-#include "storage/ids/stored_id.hpp"
+#include "protocol/invariant.hpp"
 
 namespace troupe::jetstream {
 
+std::optional<std::uint64_t> dedupe_table::position_of(const storage::id_hash& hash) const {
+  const auto widen = [first = by_time_.first()](std::uint32_t low) {
+    return first + static_cast<std::uint32_t>(low - first);
+  };
+  const auto low =
+      by_hash_.find(hash, [&](std::uint32_t one) { return by_time_[widen(one)].hash == hash; });
+  return low ? std::optional(widen(*low)) : std::nullopt;
+}
+
+std::string dedupe_table::id_at(std::uint64_t at) const {
+  const std::string_view text = by_time_.text(at);
+  return text.empty() ? storage::hashed_id(by_time_[at].hash) : std::string(text);
+}
+
 std::optional<stream_seq> dedupe_table::find(std::string_view id, std::int64_t now) const {
-  const auto found = find_exactly(id, now);
-  if (found || newest_hashed_ == INT64_MIN || later_by(newest_hashed_, window_) <= now)
-    return found;
-  return find_exactly(storage::hashed_id(storage::hash_of_id(id)), now);
+  const auto at = position_of(storage::hash_of_id(id));
+  if (!at || expiry_at(*at) <= now) return std::nullopt;
+  return by_time_[*at].sequence;
 }
 
-std::optional<stream_seq> dedupe_table::find_exactly(std::string_view id, std::int64_t now) const {
-  const auto at = by_id_.find(id);
-  if (at == by_id_.end() || later_by(at->second->time, window_) <= now) return std::nullopt;
-  return at->second->seq;
-}
-
-void dedupe_table::add(std::string_view id, stream_seq seq, std::int64_t now) {
+void dedupe_table::add(const storage::stored_id& id, std::string_view text) {
   if (window_.count() <= 0) return;
-  forget_old(now, 2);
-  if (!index(by_time_.emplace_back(entry{std::string(id), seq, now}))) by_time_.pop_back();
+  forget_old(id.time, 2);
+  insert(id, text, queue_end::back);
 }
 
 void dedupe_table::add_older(std::string_view id, stream_seq seq, std::int64_t time) {
-  if (index(by_time_.emplace_front(entry{std::string(id), seq, time}))) --front_;
-  else by_time_.pop_front();
+  insert({seq, time, storage::hash_of_id(id)}, id, queue_end::front);
 }
 
-bool dedupe_table::index(const entry& added) {
-  if (storage::is_hashed_id(added.id)) newest_hashed_ = std::max(newest_hashed_, added.time);
-  const auto [known, is_new] = by_id_.try_emplace(added.id, &added);
-  if (is_new) return true;
-  if (known->second->seq >= added.seq) return false;
-  by_id_.erase(known); // its key points into the older entry
-  by_id_.emplace(added.id, &added);
-  return true;
+void dedupe_table::insert(storage::stored_id id, std::string_view text, queue_end end) {
+  std::optional<std::uint64_t> at = position_of(id.hash);
+  if (!at || by_time_[*at].sequence < id.sequence) {
+    invariant(size() < UINT32_MAX);
+    if (at) unindex(*at);
+    id.time = later_by(id.time, -shift_);
+    at = end == queue_end::front ? by_time_.push_front(id) : by_time_.push_back(id);
+    by_hash_.insert(id.hash, static_cast<std::uint32_t>(*at));
+  }
+  // A known id may have come without its text.
+  if (form_ == id_form::text && !text.empty() && !storage::is_hashed_id(text))
+    by_time_.set_text(*at, text);
+}
+
+void dedupe_table::unindex(std::uint64_t at) {
+  by_hash_.erase(by_time_[at].hash, static_cast<std::uint32_t>(at));
 }
 
 void dedupe_table::forget_old(std::int64_t now, std::size_t at_most) {
-  for (; at_most > 0 && !by_time_.empty() && later_by(by_time_.front().time, window_) <= now;
-       --at_most) {
-    const auto at = by_id_.find(by_time_.front().id);
-    if (at != by_id_.end() && at->second == &by_time_.front()) by_id_.erase(at);
-    expired_ = std::max(expired_, by_time_.front().seq);
+  for (; at_most > 0 && !by_time_.empty() && expiry_at(by_time_.first()) <= now; --at_most) {
+    expired_ = std::max(expired_, by_time_[by_time_.first()].sequence);
+    unindex(by_time_.first());
     by_time_.pop_front();
-    ++front_;
   }
 }
 
 void dedupe_table::forget_after(stream_seq last) {
   expired_ = std::min(expired_, last);
-  for (; !by_time_.empty() && by_time_.back().seq > last; by_time_.pop_back())
-    by_id_.erase(by_time_.back().id);
+  for (; !by_time_.empty() && by_time_[by_time_.end() - 1].sequence > last; by_time_.pop_back())
+    unindex(by_time_.end() - 1);
 }
 
 std::int64_t dedupe_table::next_due() const {
   if (by_time_.empty()) return never;
-  return later_by(later_by(by_time_.front().time, window_), std::chrono::seconds(1));
+  return later_by(expiry_at(by_time_.first()), std::chrono::seconds(1));
 }
 
 } // namespace troupe::jetstream

@@ -1,6 +1,5 @@
 #include "actors/jetstream/stream/opened_store.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "actors/jetstream/stream/due_work.hpp"
@@ -9,39 +8,56 @@
 namespace troupe::jetstream {
 namespace {
 
-/// Tells the store the ids of its messages, and adds the ids that only the store has.
-void merge_stored_ids(opened_store& opened) {
+/// The ids of the messages that an opening visits, in the order of their sequences.
+struct visited_ids {
+  void add(const storage::message_view& message, id_form form) {
+    const std::string_view id = read_publish_headers(message.headers).msg_id;
+    if (id.empty()) return;
+    const auto at = all.push_back({message.sequence, message.time, storage::hash_of_id(id)});
+    if (form == id_form::text) all.set_text(at, id);
+    last = {std::string(id), message.sequence};
+  }
+
+  id_queue all;
+  known_id last;
+};
+
+/// Tells the store the ids of its messages, and fills the table with all that the store then has.
+void fill_ids(opened_store& opened, visited_ids visited) {
   storage::stream_ids& stored = opened.store->ids();
-  std::vector<known_id>& ids = opened.ids;
-  const auto hashed = stored.ledger().between({}, storage::format::max_sequence);
-  for (const known_id& one : ids)
-    stored.note(one.id, one.seq, one.time);
-  const auto texts = std::ssize(ids);
-  for (const storage::stored_id& one : hashed)
-    if (!std::ranges::binary_search(ids.begin(), ids.begin() + texts, one.sequence, {},
-                                    &known_id::seq))
-      ids.push_back({storage::hashed_id(one.hash), one.sequence, one.time});
-  std::ranges::inplace_merge(ids, ids.begin() + texts, {}, &known_id::seq);
-  if (!ids.empty() && ids.back().seq == opened.store->totals().last) opened.last_id = ids.back().id;
+  id_queue& own = visited.all;
+  for (std::uint64_t at = own.first(); at < own.end(); ++at)
+    stored.note(own[at]);
+  const stream_seq last = opened.store->totals().last;
+  stored.ledger().for_each({}, storage::format::max_sequence, [&](const storage::stored_id& one) {
+    bool has_message = false;
+    for (; !own.empty() && own[own.first()].sequence <= one.sequence; own.pop_front()) {
+      has_message = own[own.first()].sequence == one.sequence;
+      opened.ids.add(own[own.first()], own.text(own.first()));
+    }
+    if (!has_message) opened.ids.add(one, {});
+    if (one.sequence == last) opened.last_id = storage::hashed_id(one.hash);
+    return true;
+  });
+  if (visited.last.seq == last) opened.last_id = std::move(visited.last.id);
 }
 
 } // namespace
 
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
                                 std::chrono::nanoseconds window, std::int64_t now,
-                                clock_trust trust) {
+                                clock_trust trust, id_form form) {
   opened_store out;
-  storage::message_visitor ids{
-      now - window.count(), [&out](const storage::message_view& message) {
-        const std::string_view id = read_publish_headers(message.headers).msg_id;
-        if (!id.empty()) out.ids.push_back({std::string(id), message.sequence, message.time});
-      }};
+  out.ids = dedupe_table(window, form);
+  visited_ids visited;
+  storage::message_visitor ids{now - window.count(),
+                               [&](const storage::message_view& m) { visited.add(m, form); }};
   if (options.kind == storage::medium::disk) out.trust = trust;
   if (out.trust < clock_trust::system && window.count() > 0) ids.look_back = window.count();
   auto store = storage::stream_store::open(files, std::move(options), ids);
   if (!store) return store.error();
   out.store = std::move(*store);
-  if (window.count() > 0) merge_stored_ids(out);
+  if (window.count() > 0) fill_ids(out, std::move(visited));
   std::string buffer;
   const auto where = out.store->place_of(out.store->totals().last);
   const auto last = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/stream/dedupe_table.hpp"
 #include "actors/reactor/clock_trust.hpp"
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
@@ -29,14 +30,21 @@ struct id_page {
 
 struct opened_store {
   std::unique_ptr<storage::stream_store> store;
-  std::vector<known_id> ids;               // in the order of the messages
+  dedupe_table ids;                        // with wall times
   std::string last_id;                     // of the last message, however old
   clock_trust trust = clock_trust::system; // in the time by which `ids` were chosen
+};
+
+/// The ids that a stream no longer needs. Freeing many takes too long for a reactor.
+struct retired_ids {
+  dedupe_table table;
+  storage::id_ledger ledger;
 };
 
 /// Opens or begins it. Waits for the disk. `window`: of how long ids count, before `now`.
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
                                 std::chrono::nanoseconds window, std::int64_t now,
-                                clock_trust trust = clock_trust::system);
+                                clock_trust trust = clock_trust::system,
+                                id_form form = id_form::hash);
 
 } // namespace troupe::jetstream

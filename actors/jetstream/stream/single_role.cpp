@@ -71,10 +71,10 @@ bool single_role::give_up_files() {
   return true;
 }
 
-void single_role::replace_store(opened_store next, storage::hole_kind) {
+retired_ids single_role::replace_store(opened_store next, storage::hole_kind) {
   carried_ = s_.service.consumers()->stored();
   s_.service.unload();
-  s_.core.replace(std::move(next), true);
+  return s_.core.replace(std::move(next), true);
 }
 
 void single_role::begin_turn() {

@@ -21,7 +21,7 @@ public:
   bool give_up_files() override;
   reopening plan_reopening() const override { return {s_.setup.tools->compactors}; }
   void on_reopened(const error*) override { send_answers(commits_->give_up()); }
-  void replace_store(opened_store next, storage::hole_kind hole) override;
+  retired_ids replace_store(opened_store next, storage::hole_kind hole) override;
 
   void on_change() override;
   void begin_turn() override;

@@ -31,8 +31,7 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
       service_({setup_, bus_, turns_, alarm_, life_, *this}), log_(std::move(files.consumers)),
       noted_hole_(files.hole) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
-  for (const known_id& one : std::exchange(setup_.inherited_ids, {}))
-    core_->add_older_id(one);
+  if (const auto ids = std::exchange(setup_.inherited_ids, {})) core_->inherit_ids(*ids);
 }
 
 stream_actor::~stream_actor() = default;
@@ -132,9 +131,8 @@ void stream_actor::bequeath(stream_legacy& out) {
   consumer_set* consumers = service_.consumers();
   if (consumers == nullptr || !life_.is_sound()) return;
   // The files have the hashes, unless they lack room. Release 0.1.0 needs the texts.
-  const auto& cluster = setup_.tools->cluster;
-  if (is_in_memory() || is_own_disk_full() || !cluster || cluster->level.get() < copied_ids.since)
-    out.ids = core_->ids_without_message(core_->store().totals().last, UINT64_MAX, SIZE_MAX).ids;
+  if (is_in_memory() || is_own_disk_full() || id_form_of(*setup_.tools) == id_form::text)
+    out.ids = ids_of_successor_ = std::make_shared<carried_ids>();
   out.batches = service_.take_atomic_batches();
   out.publishers = service_.export_publishers();
   service_.add_pseudo_consumers_to(out.consumers.emplace(consumers->stored()));
@@ -176,9 +174,20 @@ void stream_actor::release_files() {
   role_.reset();
   upkeep_.reset();
   commits_.reset();
+  if (core_) {
+    if (const auto to = std::exchange(ids_of_successor_, {})) *to = core_->take_ids();
+    free_elsewhere({core_->take_ids().table, core_->store().ids().take_ledger()});
+  }
   core_.reset();
   log_.reset();
   lane_.reset();
+}
+
+void stream_actor::free_elsewhere(retired_ids ids) {
+  if (std::max(ids.table.size(), ids.ledger.page_count()) <= items_per_step) return;
+  // The job empties the box, whichever thread lets go of the box last.
+  const auto box = std::make_shared<std::optional<retired_ids>>(std::move(ids));
+  setup_.tools->memory_compactors->run({owner_of(setup_), [box] { box->reset(); }, nullptr});
 }
 
 void stream_actor::on_exit() {
@@ -283,6 +292,7 @@ void stream_actor::work() {
   const busy_scope busy(*this);
   try {
     service_.check();
+    core_->set_id_form(id_form_of(*setup_.tools));
     check_clock();
     role_->begin_turn();
     check_role_files();
@@ -478,13 +488,14 @@ void stream_actor::reopen_if_due() {
   const reopening plan = role_->plan_reopening();
   const auto open = [to = address(), files = setup_.files, options = setup_.store,
                      config = core_->config(), label = label_of(setup_),
-                     has_group = setup_.group.has_value(), mending = plan.mending] {
+                     has_group = setup_.group.has_value(), mending = plan.mending,
+                     form = id_form_of(*setup_.tools)] {
     const result<void> mended =
         mending ? storage::carry_out({files.get(), options.directory, options.key}, *mending)
                 : result<void>();
     if (!mended) return send_outcome(to, {files_reopened{mended.error()}});
-    send_outcome(to,
-                 {files_reopened{open_stream_files(*files, options, config, label, has_group)}});
+    send_outcome(
+        to, {files_reopened{open_stream_files(*files, options, config, label, has_group, form)}});
   };
   const auto taken = plan.lane->try_run(turns_.job(open));
   if (taken) return;
@@ -498,9 +509,13 @@ void stream_actor::take(files_reopened& what) {
   if (!files) core_->clock().on_failed_files();
   read_clock(core_->clock(), home());
   role_->on_reopened(files ? nullptr : &files.error());
-  if (!life_.on_reopened(static_cast<bool>(files), home().now())) return;
+  if (!life_.on_reopened(static_cast<bool>(files), home().now())) {
+    if (files)
+      free_elsewhere({std::move(files->messages.ids), files->messages.store->ids().take_ledger()});
+    return;
+  }
   noted_hole_ = files->hole;
-  role_->replace_store(std::move(files->messages), noted_hole_);
+  free_elsewhere(role_->replace_store(std::move(files->messages), noted_hole_));
   log_ = std::move(files->consumers);
   start_parts();
   report_disk();

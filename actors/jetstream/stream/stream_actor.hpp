@@ -68,6 +68,7 @@ private:
   void finish_if_done();
   void after_message();
   void release_files();
+  void free_elsewhere(retired_ids ids);
 
   stream_info describe();
   /// For the next report: lists and monitoring pages do not wait for the disk.
@@ -129,6 +130,7 @@ private:
   std::vector<std::pair<stream_report, caf::typed_response_promise<stream_snapshot_ptr>>> reports_;
   std::uint64_t report_turn_ = 0; // the last that has advanced one
   bool fetches_first_time_ = false;
+  std::shared_ptr<carried_ids> ids_of_successor_; // takes the table at the end
   std::optional<caf::typed_response_promise<order_done>> finishing_;
 };
 

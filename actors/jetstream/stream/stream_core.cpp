@@ -18,26 +18,42 @@ bool is_hash_of(std::string_view id, std::string_view text) {
   return storage::is_hashed_id(id) && storage::hash_of_id(id) == storage::hash_of_id(text);
 }
 
+/// See `stream_core::ids_without_message`. The table may be that of an earlier core.
+id_page page_of_gone_ids(const dedupe_table& ids, const stream_clock& clock,
+                         const std::string& last_id, const storage::stream_store& store,
+                         stream_seq last, std::uint64_t before, std::size_t bytes) {
+  id_page out;
+  const auto take = [&](const std::string& id, stream_seq seq, std::int64_t time) {
+    if (seq > last || store.contains(seq)) return;
+    // Release 0.1.0 would take the hash for the text of the last id.
+    out.ids.push_back(
+        {seq == last && is_hash_of(id, last_id) ? last_id : id, seq, clock.wall(time)});
+  };
+  out.begin = ids.for_page(before, bytes, take);
+  return out;
+}
+
 } // namespace
 
 stream_core::stream_core(stream_config config, opened_store store,
                          std::unique_ptr<stream_usage> usage)
-    : config_(std::move(config)), usage_(std::move(usage)), transforms_(config_),
-      ids_(config_.duplicate_window) {
+    : config_(std::move(config)), usage_(std::move(usage)), transforms_(config_) {
   replace(std::move(store));
 }
 
-void stream_core::replace(opened_store store, bool keeps_ids) {
+retired_ids stream_core::replace(opened_store store, bool keeps_ids) {
   if (keeps_ids) store.store->ids().inherit(store_->ids(), store.store->totals().last);
+  retired_ids retired{std::move(store.ids),
+                      store_ ? store_->ids().take_ledger() : storage::id_ledger{}};
   store_ = std::move(store.store);
   last_unstamped_ = store_->totals().last;
   ++generation_;
   if (keeps_ids && !clock_.has_misread_files()) {
     ids_.forget_after(store_->totals().last);
   } else {
-    ids_ = dedupe_table(config_.duplicate_window);
-    for (const known_id& one : store.ids)
-      ids_.add(one.id, one.seq, clock_.steady(one.time));
+    std::swap(ids_, retired.table);
+    ids_.set_window(config_.duplicate_window);
+    ids_.shift_times(std::chrono::nanoseconds(clock_.steady(0)));
   }
   clock_.set_trust_of_files(store.trust);
   rollup_.reset();
@@ -45,6 +61,7 @@ void stream_core::replace(opened_store store, bool keeps_ids) {
   begin_scan();
   begin_trimming(); // a crash may have interrupted it
   note_removals();
+  return retired;
 }
 
 void stream_core::change(stream_config config, std::int64_t now) {
@@ -100,8 +117,9 @@ void stream_core::note_id(std::string_view id, stream_seq seq, std::int64_t time
                           bool has_message) {
   if (config_.duplicate_window.count() <= 0) return;
   storage::stream_ids& stored = store_->ids();
-  const bool is_new = has_message ? stored.note(id, seq, time) : stored.keep(id, seq, time);
-  if (is_new || !storage::is_hashed_id(id)) ids_.add(id, seq, clock_.steady(time));
+  const storage::stored_id one{seq, time, storage::hash_of_id(id)};
+  const bool is_new = has_message ? stored.note(one) : stored.keep(one);
+  if (is_new || !storage::is_hashed_id(id)) ids_.add({seq, clock_.steady(time), one.hash}, id);
   forget_stored_ids();
 }
 
@@ -124,8 +142,14 @@ std::int64_t stream_core::tidy(std::int64_t now) {
   const std::int64_t steady = clock_.steady(now);
   ids_.forget_old(steady, items_per_step);
   forget_stored_ids();
+  store_->ids().free_forgotten(items_per_step);
   if (settle_due_ <= steady)
     settle_due_ = store_->settle(items_per_step) ? steady + millisecond_ns : never;
+  return tidy_due();
+}
+
+std::int64_t stream_core::tidy_due() const {
+  if (store_->ids().ledger().has_forgotten_pages()) return 0;
   return clock_.wall(std::min(settle_due_, ids_.next_due()));
 }
 
@@ -140,15 +164,17 @@ void stream_core::lead(
 
 id_page stream_core::ids_without_message(stream_seq last, std::uint64_t before,
                                          std::size_t bytes) const {
-  id_page out;
-  const auto take = [&](const std::string& id, stream_seq seq, std::int64_t time) {
-    if (seq > last || store_->contains(seq)) return;
-    // Release 0.1.0 would take the hash for the text of the last id.
-    out.ids.push_back(
-        {seq == last && is_hash_of(id, last_id_) ? last_id_ : id, seq, clock_.wall(time)});
-  };
-  out.begin = ids_.for_page(before, bytes, take);
-  return out;
+  return page_of_gone_ids(ids_, clock_, last_id_, *store_, last, before, bytes);
+}
+
+void stream_core::inherit_ids(const carried_ids& earlier) {
+  constexpr std::size_t page_bytes = 128 << 10;
+  for (id_page page{UINT64_MAX, {}}; page.begin != 0;) {
+    page = page_of_gone_ids(earlier.table, earlier.clock, earlier.last_id, *store_,
+                            store_->totals().last, page.begin, page_bytes);
+    for (const known_id& one : page.ids)
+      add_older_id(one);
+  }
 }
 
 // Messages.
@@ -357,8 +383,7 @@ void stream_core::trim() {
 
 std::int64_t stream_core::next_due() const {
   if (scan_ || exceeds_totals_ || subject_trim_) return 0;
-  return std::min(
-      {clock_.wall(std::min(settle_due_, ids_.next_due())), expiry_due(), schedules_due()});
+  return std::min({tidy_due(), expiry_due(), schedules_due()});
 }
 
 std::int64_t stream_core::schedules_due() const {

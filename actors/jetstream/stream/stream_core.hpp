@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "actors/jetstream/commit/held_answers.hpp"
@@ -30,6 +31,13 @@
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
+
+/// The ids of a stream whose actor has ended, for its next actor on this node.
+struct carried_ids {
+  dedupe_table table;
+  stream_clock clock; // of the table's times
+  std::string last_id;
+};
 
 class stream_core {
 public:
@@ -87,6 +95,11 @@ public:
   void lead(std::function<void(std::string_view, stream_seq, std::int64_t)> on_skipped_id);
   /// Of a page as in `dedupe_table::for_page`, the ids of messages up to `last` that are gone.
   id_page ids_without_message(stream_seq last, std::uint64_t before, std::size_t bytes) const;
+  void set_id_form(id_form form) { ids_.set_form(form); }
+  /// Gives up the table of ids. The core must take no message afterwards.
+  carried_ids take_ids() { return {std::exchange(ids_, {}), clock_, std::exchange(last_id_, {})}; }
+  /// Adds the ids of the messages that the store has had, and lacks now. O(ids): not on a reactor.
+  void inherit_ids(const carried_ids& earlier);
 
   // The log. Each text follows the stream's name in a line.
 
@@ -116,7 +129,7 @@ public:
   std::uint64_t unwritten() const { return store_->totals().unwritten; }
   /// After a failure of the disk: goes on with what is stored there. `keeps_ids`: also with the ids
   /// of the messages that it had skipped or removed.
-  void replace(opened_store store, bool keeps_ids = false);
+  retired_ids replace(opened_store store, bool keeps_ids = false);
   /// Counts the calls of replace(), each of which may have dropped staged messages.
   std::uint64_t generation() const { return generation_; }
 
@@ -138,6 +151,7 @@ private:
   stream_seq store_message(const incoming_message& m, std::int64_t now, held_answers& out);
   void note_id(std::string_view id, stream_seq seq, std::int64_t time, bool has_message);
   void forget_stored_ids();
+  std::int64_t tidy_due() const;
   void note_next_time(std::int64_t time);
   objection note_refusal(objection found);
   /// One step. False: the message has to wait for more.

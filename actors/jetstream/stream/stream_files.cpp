@@ -18,7 +18,7 @@ storage::extent_rule extent_rule_of(const stream_config& config, storage::medium
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
                                        const stream_config& config, std::string_view label,
-                                       bool is_replica) {
+                                       bool is_replica, id_form form) {
   storage::store_options of_store = options;
   if (is_replica) of_store.on_lost = nullptr; // a peer may have them
   const storage::extent_rule rule = extent_rule_of(config, options.kind, is_replica);
@@ -26,7 +26,7 @@ result<stream_files> open_stream_files(storage::file_system& files,
   // A repair may replace a replica's files by shorter ones.
   if (is_replica) storage::remove_extent(files, options.directory);
   const auto [trust, now] = cluster_clock::of_process().read();
-  auto messages = open_store(files, std::move(of_store), config.duplicate_window, now, trust);
+  auto messages = open_store(files, std::move(of_store), config.duplicate_window, now, trust, form);
   if (!messages) return messages.error();
   if (const auto why = check_stream_lines(config))
     log::error("{}: a part of its configuration does not work: {}. Correct it with `nats stream "

@@ -25,6 +25,6 @@ storage::extent_rule extent_rule_of(const stream_config& config, storage::medium
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
                                        const stream_config& config, std::string_view label,
-                                       bool is_replica = false);
+                                       bool is_replica = false, id_form form = id_form::hash);
 
 } // namespace troupe::jetstream

@@ -73,7 +73,8 @@ public:
   virtual reopening plan_reopening() const = 0;
   /// `failure`: nullptr if they are open.
   virtual void on_reopened(const error* failure) = 0;
-  virtual void replace_store(opened_store next, storage::hole_kind hole) = 0;
+  /// Returns the result of `stream_core::replace`.
+  virtual retired_ids replace_store(opened_store next, storage::hole_kind hole) = 0;
   virtual bool is_log_full() const { return false; }
   /// It leads, and the voters with room on their disks are no majority.
   virtual bool is_quorum_full() const { return false; }

@@ -16,6 +16,11 @@ observe::job_owner owner_of(const stream_setup& stream) {
   return {stream.account->name(), stream.config.name};
 }
 
+id_form id_form_of(const stream_tools& tools) {
+  const bool has_old_peers = tools.cluster && tools.cluster->level.get() < copied_ids.since;
+  return has_old_peers ? id_form::text : id_form::hash;
+}
+
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config) {
   if (stream.place.id == 0) return std::nullopt;
@@ -34,7 +39,7 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
 
 result<spawned_stream> spawn_stream(reactor& home, stream_setup setup) {
   auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup),
-                                 setup.group.has_value());
+                                 setup.group.has_value(), id_form_of(*setup.tools));
   if (!files) return files.error();
   // Lazy: it is not resumed before its first message.
   auto handle =

@@ -39,6 +39,7 @@ class commit_thread;
 class sender_table;
 class stream_observer;
 class stream_role;
+struct carried_ids;
 struct role_parts;
 
 /// Shared by all streams of the node.
@@ -82,7 +83,7 @@ struct carried_publishers {
 /// The state of a stream that its files may lack.
 struct stream_legacy {
   std::optional<std::vector<storage::stored_consumer>> consumers; // nothing: it did not serve
-  std::vector<known_id> ids; // of removed messages, the newest first
+  std::shared_ptr<carried_ids> ids; // filled when the stream's actor ends
   staged_batches batches{};
   std::vector<carried_pull> pulls{};
   std::shared_ptr<carried_publishers> publishers{};
@@ -100,8 +101,8 @@ struct stream_setup {
   std::unique_ptr<stream_usage> usage;
   catalog_place place;
   std::optional<group_setup> group;
-  std::vector<known_id> inherited_ids; // of a `stream_legacy`
-  staged_batches inherited_batches{};  // the same
+  std::shared_ptr<carried_ids> inherited_ids; // of a `stream_legacy`
+  staged_batches inherited_batches{};         // the same
   std::vector<carried_pull> inherited_pulls{};
   std::shared_ptr<carried_publishers> inherited_publishers{};
   std::unique_ptr<stream_role> (*make_role)(const role_parts&) = nullptr;
@@ -113,6 +114,8 @@ struct stream_setup {
 /// "Stream 'account > name'", for the log.
 std::string label_of(const stream_setup& stream);
 observe::job_owner owner_of(const stream_setup& stream);
+/// Returns the form of ids that the cluster's present level needs.
+id_form id_form_of(const stream_tools& tools);
 /// The stream's cluster block, cut to the consumer's replicas. Nothing outside of a cluster.
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config);
