@@ -16,8 +16,9 @@ constexpr size_t cheap_misses = 8;
 search_result match_search::next(const stream_store& store, const subject_filters& filters,
                                  stream_seq from, size_t at_most) {
   using enum search_result::outcome;
-  const message_index& index = store.index();
-  from = std::max(from, index.marks.live);
+  const message_index& index = store.index_;
+  from = std::max(from, store.front());
+  if (!filters.takes_all() && store.lacks_page()) return {needs_read, from};
   if (const auto known = next_of_subject(index, filters, from)) return *known;
   const uint64_t began = index.steps;
   if (!filters.has_wildcards() && !pass_ && ahead_end_ == stream_seq{}) credit_ = highest_price;
@@ -72,7 +73,7 @@ void match_search::on_taken(const stream_store& store, const subject_filters& fi
                             stream_seq sequence) {
   if (!filters.is_one_subject() || !store.contains(sequence)) return;
   taken_ = sequence;
-  following_ = store.index().next_counted(sequence);
+  following_ = store.index_.next_counted(sequence);
 }
 
 void match_search::search_table(const message_index& index, const subject_filters& filters,

@@ -24,7 +24,8 @@ public:
 
   /// The first match at or after `from`, within about `at_most` steps. The filters stay the same,
   /// and `from` never falls. A damaged message is found like any other; one that the disk does not
-  /// give is `needs_read`, unless the table shows that it does not match.
+  /// give is `needs_read`, unless the table shows that it does not match. No match is before the
+  /// sequence of a miss.
   search_result next(const stream_store& store, const subject_filters& filters, stream_seq from,
                      size_t at_most);
   /// Call it for a match while that is in the store: it leads to the next one of its subject.

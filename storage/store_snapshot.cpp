@@ -30,11 +30,10 @@ result<void> snapshot_batch::read(const std::function<void(const message_view&)>
 }
 
 store_snapshot::store_snapshot(stream_store& store, stream_seq from, snapshot_limits limits)
-    : store_(&store), limits_(limits), end_(store.index().marks.next),
-      from_(std::clamp(from, store.index().marks.live, end_)),
-      listed_(store.totals().deleted == 0 ? from_ : store.index().marks.live),
-      gap_begins_(listed_) {
-  for (const auto& in : store.index().segments)
+    : store_(&store), limits_(limits), end_(store.marks().next),
+      from_(std::clamp(from, store.marks().live, end_)),
+      listed_(store.totals().deleted == 0 ? from_ : store.marks().live), gap_begins_(listed_) {
+  for (const auto& in : store.segments())
     if (in->messages > 0) parts_.push_back({in, in->index.slots()});
   release_before(listed_);
   for (const stream_writer::piece& one : store.writer_->pieces()) {
@@ -171,7 +170,7 @@ void store_snapshot::before_erase(const segment& in, size_t slot) {
   if (its == nullptr || sequence < from_ || !its->had(slot) || erased_.contains(sequence)) return;
   if (erased_bytes_ > limits_.erased_bytes)
     return fail("too many messages were erased before the backup reached them");
-  const auto message = store_->read(sequence);
+  const auto message = store_->reader_->read(sequence);
   if (!message)
     return fail("message " + std::to_string(value(sequence))
                 + " was erased before the backup reached it");

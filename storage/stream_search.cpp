@@ -14,12 +14,7 @@ namespace troupe::storage {
 namespace {
 
 using outcome = search_result::outcome;
-
-subject_state state_of(const message_index& index, std::string_view subject,
-                       message_index::entry e) {
-  index.find_last(subject, e);
-  return {e.messages, e.first, e.last};
-}
+using entry = message_index::entry;
 
 } // namespace
 
@@ -29,9 +24,10 @@ store_state stream_store::state() const {
   return now;
 }
 
-uint64_t stream_store::size_of(stream_seq sequence) const {
+attempt<uint64_t> stream_store::size_of(stream_seq sequence) const {
   const auto at = index_.find(sequence);
-  return at ? index_.accounted(at) : 0;
+  if (at && lacks_page()) return {0, sequence};
+  return {at ? index_.accounted(at) : 0};
 }
 
 std::optional<stream_seq> stream_store::untimed_first() const {
@@ -51,26 +47,44 @@ int64_t stream_store::first_time() const {
   return index_.messages() == 0 ? 0 : first_time_;
 }
 
-std::optional<subject_state> stream_store::subject(std::string_view subject) const {
-  const auto e = index_.subject(subject);
-  return e ? std::optional{state_of(index_, subject, *e)} : std::nullopt;
+attempt<std::optional<subject_state>> stream_store::subject(std::string_view subject) const {
+  if (lacks_page()) return {{}, front()};
+  auto e = index_.subject(subject);
+  if (!e) return {};
+  index_.find_last(subject, *e);
+  return {subject_state{e->messages, e->first, e->last}};
+}
+
+bool stream_store::fits_subject(stream_seq sequence, std::string_view subject) const {
+  const auto e = index_.subjects().find(subject);
+  return e && e->first <= sequence && sequence <= e->last;
 }
 
 bool stream_store::contains(stream_seq sequence) const {
   return static_cast<bool>(index_.find(sequence));
 }
 
-bool stream_store::subjects(
+step_result stream_store::subjects(
     std::string_view filter, std::string& from, size_t at_most,
-    const std::function<void(std::string_view, const subject_state&)>& visit) const {
+    const std::function<void(std::string_view, const subject_total&)>& visit) const {
+  if (lacks_page()) return {false, front()};
+  return {!visit_entries(filter, from, at_most, [&](std::string_view subject, entry e) {
+    if (!index_.normalize(e)) return;
+    index_.find_last(subject, e);
+    visit(subject, {e.messages, e.last});
+  })};
+}
+
+bool stream_store::visit_entries(std::string_view filter, std::string& from, size_t at_most,
+                                 const std::function<void(std::string_view, entry)>& visit) const {
   const std::string_view prefix = literal_prefix(filter);
   if (prefix.size() == filter.size()) {
-    if (const auto state = from <= filter ? subject(filter) : std::nullopt) visit(filter, *state);
+    if (const auto e = from <= filter ? index_.subject(filter) : std::nullopt) visit(filter, *e);
     return false;
   }
   bool more = false, seeks = false;
   level_skipper skipper{filter};
-  const auto look = [&](std::string_view subject, message_index::entry e) {
+  const auto look = [&](std::string_view subject, entry e) {
     if (!subject.starts_with(prefix)) return false;
     if (at_most == 0) {
       more = true;
@@ -82,8 +96,7 @@ bool stream_store::subjects(
     const size_t cost = (seeks ? level_skipper::steps_of_seek : 1) + extra_steps(subject, filter);
     at_most -= std::min(at_most, cost);
     index_.steps += cost;
-    if (found == level_skipper::verdict::match && index_.normalize(e))
-      visit(subject, state_of(index_, subject, e));
+    if (found == level_skipper::verdict::match) visit(subject, e);
     return !seeks;
   };
   index_.subjects().visit(std::string{std::max<std::string_view>(from, prefix)}, look);
@@ -93,24 +106,30 @@ bool stream_store::subjects(
 }
 
 std::optional<stream_seq> stream_store::last_of(std::string_view subject) const {
-  const auto e = index_.subjects().find(subject);
+  auto e = index_.subjects().find(subject);
   if (e && index_.find(e->last)) return e->last;
-  const auto state = e ? this->subject(subject) : std::nullopt;
-  return state ? std::optional{state->last} : std::nullopt;
+  if (e) e = index_.subject(subject);
+  if (!e) return std::nullopt;
+  index_.find_last(subject, *e);
+  return e->last;
 }
 
 std::optional<stream_seq> stream_store::last(std::string_view filter) const {
   constexpr size_t few_subjects = 256;
   if (!has_wildcard(filter)) return last_of(filter);
   stream_seq found{};
-  const auto note = [&](std::string_view, const subject_state& state) {
-    found = std::max(found, state.last);
+  const auto note = [&](std::string_view subject, entry e) {
+    if (!contains(e.last)) {
+      if (!index_.normalize(e)) return;
+      index_.find_last(subject, e);
+    }
+    found = std::max(found, e.last);
   };
   if (filter == any_tail) {
     found = index_.last_live();
-  } else if (std::string from; subjects(filter, from, few_subjects, note)) {
+  } else if (std::string from; visit_entries(filter, from, few_subjects, note)) {
     if (const auto newest = last_among_newest(filter)) return newest;
-    subjects(filter, from, ~size_t{0}, note);
+    visit_entries(filter, from, ~size_t{0}, note);
   }
   return found == stream_seq{} ? std::nullopt : std::optional{found};
 }
@@ -122,8 +141,9 @@ std::optional<stream_seq> stream_store::last_among_newest(std::string_view filte
   for (uint64_t back = 0; back < std::min(most_sequences, value(newest)); ++back, ++index_.steps) {
     const stream_seq at = newest - back;
     if (!contains(at)) continue;
-    bytes += size_of(at);
-    if (bytes > most_bytes) break;
+    const attempt<uint64_t> size = size_of(at);
+    bytes += size.known;
+    if (size.needs_read || bytes > most_bytes) break;
     const auto message = reader_->read(at);
     if (!message) break;
     if (matches_filter(message->subject, filter)) return at;
@@ -144,6 +164,7 @@ search_result stream_store::next(std::string_view filter, stream_seq from, size_
 }
 
 search_result stream_store::first_at(int64_t time) const {
+  if (lacks_page()) return {outcome::needs_read, front()};
   for (const auto& in : index_.segments) {
     if (in->messages == 0 || in->last_time < time) continue;
     if (const search_result found = first_in(*in, time); found.what != outcome::none) return found;
@@ -178,13 +199,27 @@ search_result stream_store::first_in(const segment& in, int64_t time) const {
                               : search_result{};
 }
 
+step_result stream_store::advance(last_search& search, const subject_filters& filters,
+                                  size_t at_most, const last_search::finding& found) const {
+  if (lacks_page()) return {false, front()};
+  return {search.advance(index_, filters, at_most, found)};
+}
+
 // Counting.
+
+step_result stream_store::advance(message_count& count, const subject_filters& filters,
+                                  size_t at_most) const {
+  if (!filters.takes_all() && lacks_page()) return {false, front()};
+  return {count.advance(index_, filters, at_most)};
+}
 
 uint64_t stream_store::messages_from(stream_seq from) const { return index_.messages_from(from); }
 
-uint64_t stream_store::messages_from(std::string_view filter, stream_seq from) const {
+result<uint64_t> stream_store::messages_from(std::string_view filter, stream_seq from) const {
   message_count count{from};
-  count.advance(index_, subject_filters{{std::string{filter}}}, ~size_t{0});
+  const subject_filters filters{{std::string{filter}}};
+  const auto done = wait_for_reads([&] { return advance(count, filters, ~size_t{0}).needs_read; });
+  if (!done) return done.error();
   return count.messages();
 }
 
@@ -203,10 +238,18 @@ bool stream_store::deleted(stream_seq& from, size_t at_most,
 // Reading.
 
 result<place> stream_store::place_of(stream_seq sequence) const {
+  if (is_page_withheld_ && contains(sequence) && lacks_page())
+    return error{errc::unavailable, "would wait"};
   return reader_->place_of(sequence);
 }
 
+std::function<result<place>()> stream_store::place_later(stream_seq sequence) const {
+  return [where = reader_->place_of(sequence)] { return where; };
+}
+
 result<message_view> stream_store::read(stream_seq sequence) const {
+  if (is_page_withheld_ && contains(sequence) && lacks_page())
+    return error{errc::unavailable, "would wait"};
   return reader_->read(sequence);
 }
 

@@ -62,6 +62,7 @@ result<std::unique_ptr<stream_store>> stream_store::open(file_system& files, sto
   if (options.extent == extent_rule::skip) options.synced = extent.next - 1;
   std::unique_ptr<stream_store> store{new stream_store{files, std::move(options)}};
   if (auto done = store->recover(known, extent); !done) return done.error();
+  store->set_paging(store->options_.pages);
   return store;
 }
 
@@ -124,7 +125,10 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
 }
 
 std::function<result<void>()> stream_store::prefetch(stream_seq sequence) const {
-  return [where = place_of(sequence), files = files_]() -> result<void> {
+  return [locate = place_later(sequence), files = files_,
+          is_withheld = is_page_withheld_]() -> result<void> {
+    if (is_withheld) *is_withheld = false;
+    const result<place> where = locate();
     std::string buffer;
     const auto message = where ? where->read(buffer, wait_mode::prefetch) : where.error();
     if (message) return {};
@@ -133,6 +137,44 @@ std::function<result<void>()> stream_store::prefetch(stream_seq sequence) const 
     if (files->on_read_failure) files->on_read_failure(why);
     return why;
   };
+}
+
+result<void>
+stream_store::wait_for_reads(const std::function<std::optional<stream_seq>()>& call) const {
+  while (const std::optional<stream_seq> missing = call())
+    if (auto done = prefetch(*missing)(); !done) return done;
+  return {};
+}
+
+// Pages.
+
+void stream_store::set_paging(bool on) {
+  options_.pages = on && options_.kind == medium::disk;
+  if (on && options_.withholds_page && !is_page_withheld_)
+    is_page_withheld_ = std::make_shared<std::atomic<bool>>(false);
+}
+
+bool stream_store::withholds_page() const {
+  if (has_planned_pages_ || !(*is_page_withheld_ || options_.withholds_page())) return false;
+  *is_page_withheld_ = true;
+  ++page_waits_;
+  return true;
+}
+
+std::optional<stream_seq> stream_store::with_pages_for(std::span<const planned_removal> removals,
+                                                       const std::function<void()>& change) {
+  if (!removals.empty() && lacks_page()) return front();
+  has_planned_pages_ = true;
+  change(); // an exception ends the store
+  has_planned_pages_ = false;
+  return std::nullopt;
+}
+
+/// The leader takes its entry at the end of each turn, so the caller finds room after its prefetch.
+bool stream_store::defers_removal(stream_seq sequence) const {
+  if (!recorder_ || !recorder_->is_full_of_paged_removals() || !is_paged(sequence)) return false;
+  ++page_waits_;
+  return true;
 }
 
 // Appending.
@@ -164,7 +206,7 @@ uint64_t stream_store::size_of(size_t subject, size_t headers, size_t body) cons
 // Removing.
 
 removed stream_store::remove_known(stream_seq sequence, std::string_view subject, bool erase) {
-  if (recorder_) recorder_->on_remove(sequence, subject, erase);
+  if (recorder_) recorder_->on_remove(sequence, subject, erase, is_paged(sequence));
   return remove_unrecorded(sequence, subject, erase);
 }
 
@@ -190,26 +232,31 @@ removed stream_store::remove_unrecorded(stream_seq sequence, std::string_view su
 
 result<removed> stream_store::remove(stream_seq sequence, std::string_view subject, bool erase) {
   if (!index_.find(sequence)) return error{errc::not_found, "no message found"};
+  if (lacks_page() || defers_removal(sequence)) return error{errc::unavailable, "would wait"};
   return remove_known(sequence, subject, erase);
 }
 
 result<removed> stream_store::remove(stream_seq sequence, bool erase) {
-  const auto message = reader_->read(sequence);
+  if (contains(sequence) && defers_removal(sequence)) return error{errc::unavailable, "would wait"};
+  const auto message = read(sequence);
   if (message) return remove_known(sequence, message->subject, erase);
   if (message.error().code != errc::malformed) return message.error();
   return remove_known(sequence, index_.subject_of(sequence), erase); // the record is damaged
 }
 
-void stream_store::erase_removed(stream_seq sequence) {
-  if (sequence >= index_.marks.next || index_.find(sequence)) return;
+std::optional<stream_seq> stream_store::erase_removed(stream_seq sequence) {
+  if (sequence >= index_.marks.next || index_.find(sequence)) return std::nullopt;
+  if (lacks_page()) return front();
   index_.visit_slots({sequence, 1}, [&](segment& in, size_t slot) {
     if (in.file && in.index.size(slot) > 0) erase_slot(in, slot);
   });
+  return std::nullopt;
 }
 
-removed stream_store::remove_before(stream_seq sequence) {
+attempt<removed> stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
+  if (sequence > marks.live && lacks_page()) return {{}, front()};
   if (recorder_ && sequence > marks.live) recorder_->on_remove_before(sequence, marks.next);
   if (observer_ && sequence > marks.live) observer_->before_remove_before(sequence);
   const stream_seq end = std::clamp(sequence, marks.live, marks.next);
@@ -224,39 +271,43 @@ removed stream_store::remove_before(stream_seq sequence) {
     total.bytes += one.bytes;
   }
   const removed rest = index_.remove_before(sequence);
-  return {total.messages + rest.messages, total.bytes + rest.bytes};
+  return {{total.messages + rest.messages, total.bytes + rest.bytes}};
 }
 
-void stream_store::purge(purge_request& request, size_t at_most) {
+std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_most) {
   const stream_seq before = std::min(request.before, index_.marks.next);
   const auto count = [&](const removed& gone) {
     request.total.messages += gone.messages;
     request.total.bytes += gone.bytes;
   };
   if (request.filter == any_tail && request.keep == 0) {
-    count(remove_before(before));
-    request.done = true;
-    return;
+    const attempt<removed> gone = remove_before(before);
+    count(gone.known);
+    request.done = !gone.needs_read;
+    return gone.needs_read;
   }
+  if (lacks_page()) return front();
   std::vector<std::string> found;
-  const auto note = [&](std::string_view subject, const subject_state& state) {
-    if (state.messages > request.keep && state.first < before) found.emplace_back(subject);
+  const auto note = [&](std::string_view subject, message_index::entry e) {
+    if (index_.normalize(e) && e.messages > request.keep && e.first < before)
+      found.emplace_back(subject);
   };
   std::string next = request.next_subject;
-  request.done = !subjects(request.filter, next, at_most, note);
+  request.done = !visit_entries(request.filter, next, at_most, note);
   for (const std::string& subject : found)
     for (auto left = index_.subject(subject);
          left && left->messages > request.keep && left->first < before;
          left = index_.subject(subject)) {
-      if (at_most == 0) {
+      if (at_most == 0 || defers_removal(left->first)) {
         request.next_subject = subject;
         request.done = false;
-        return;
+        return at_most == 0 ? std::nullopt : std::optional{left->first};
       }
       --at_most;
       count(remove_known(left->first, subject, false));
     }
   request.next_subject = std::move(next);
+  return std::nullopt;
 }
 
 stream_seq stream_store::old_segments_end(int64_t time) const {
@@ -266,7 +317,10 @@ stream_seq stream_store::old_segments_end(int64_t time) const {
   return index_.marks.next;
 }
 
-bool stream_store::settle(size_t at_most) { return index_.settle(at_most); }
+step_result stream_store::settle(size_t at_most) {
+  if (index_.is_unsettled() && lacks_page()) return {false, front()};
+  return {!index_.settle(at_most)};
+}
 
 // Writing.
 

@@ -6,19 +6,23 @@
 // Everything here speaks of the *staged* state: what was appended and removed so far, whether it is
 // on the disk or not. write_job::last() says how far a job commits it.
 //
-// No function waits for the disk, except open(). Where bytes are needed that are not in memory, the
-// result says so (`needs_read`, or the error `unavailable`), and nothing has changed: another
-// thread reads place_of(sequence), then the call is repeated.
+// No function waits for the disk, unless its comment says so. Where bytes are needed that are not
+// in memory, the result is a miss (store_outcomes.hpp): `needs_read`, or the error `unavailable`
+// for the sequence of the call. Only a store that is_paged() misses more than records.
 //
 // Costs are O(log n) unless a comment says otherwise. Memory: 8 bytes per message, 31 to 58 per
 // subject.
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,12 +33,14 @@
 #include "storage/compaction.hpp"
 #include "storage/extent_file.hpp"
 #include "storage/files/file_system.hpp"
+#include "storage/index/index_searches.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/message.hpp"
 #include "storage/segment/stream_reader.hpp"
 #include "storage/segment/stream_recovery.hpp"
 #include "storage/segment/stream_writer.hpp"
 #include "storage/sequence_range.hpp"
+#include "storage/store_outcomes.hpp"
 #include "storage/store_space.hpp"
 #include "storage/write_job.hpp"
 
@@ -61,6 +67,11 @@ struct store_options {
   extent_rule extent = extent_rule::none;
   /// Told of each message that the disk does not give, on any thread.
   std::function<void(const error&)> on_read_failure{};
+  /// The index of full segments may stay on the disk; see stream_store::set_paging().
+  bool pages = false;
+  /// For tests of a store's users. Each call that may need a page asks it. After a yes, all of them
+  /// miss until a prefetch() has run.
+  std::function<bool()> withholds_page{};
 };
 
 struct store_state {
@@ -82,15 +93,22 @@ struct subject_state {
   stream_seq last{};
 };
 
-struct search_result {
-  enum class outcome : uint8_t {
-    found,
-    none,
-    more,       // looked at as many messages as allowed: go on from `sequence`
-    needs_read, // the record of `sequence` is not in memory
+/// The part of a subject_state that needs no search for the first message.
+struct subject_total {
+  uint64_t messages = 0;
+  stream_seq last{};
+};
+
+/// A removal that its caller is about to make; see stream_store::with_pages_for().
+struct planned_removal {
+  enum class kind : uint8_t {
+    message, // remove()
+    erasure, // remove() with `erase`, or erase_removed() if the message is gone
+    front,   // remove_before()
   };
-  outcome what = outcome::none;
+  kind what = kind::message;
   stream_seq sequence{};
+  std::string_view subject{}; // of a message that is there
 };
 
 /// A purge in steps. Set the first three, call purge() until `done`.
@@ -149,22 +167,32 @@ public:
   /// Errors: `not_found`; `unavailable` as said above. With `erase` the bytes are overwritten on
   /// the disk before the next job is finished.
   result<removed> remove(stream_seq sequence, bool erase = false);
-  /// The same if the subject is known: needs no read and never fails but with `not_found`.
+  /// The same if the subject is known, which needs no record.
   result<removed> remove(stream_seq sequence, std::string_view subject, bool erase = false);
   /// Has the next job overwrite a message that was removed, if its bytes are still in a segment.
-  void erase_removed(stream_seq sequence);
+  /// Returns the miss.
+  [[nodiscard]] std::optional<stream_seq> erase_removed(stream_seq sequence);
   /// Everything before `sequence`, which may lie behind the last one: then the next message gets
   /// it. O(removed segments + messages of one segment); the subjects follow in settle().
-  removed remove_before(stream_seq sequence);
-  /// Removes up to about `at_most` messages, or looks at as many subjects.
-  void purge(purge_request& request, size_t at_most);
-  /// Work that removals have left: looks at up to `at_most` subjects. True if there is more.
-  bool settle(size_t at_most);
+  attempt<removed> remove_before(stream_seq sequence);
+  /// Removes up to about `at_most` messages, or looks at as many subjects. Returns the miss.
+  [[nodiscard]] std::optional<stream_seq> purge(purge_request& request, size_t at_most);
+  /// Calls `change`, in which these removals do not miss, in this order and with any appends
+  /// between them. Otherwise returns the miss, whose prefetch() brings the pages of all.
+  [[nodiscard]] std::optional<stream_seq> with_pages_for(std::span<const planned_removal> removals,
+                                                         const std::function<void()>& change);
+  /// Does a step of the work that removals have left: looks at up to `at_most` subjects.
+  step_result settle(size_t at_most);
+  bool has_settling_work() const { return index_.is_unsettled(); }
+  /// The observer has yet to hear of some removed messages.
+  bool is_unsettled() const { return index_.is_unsettled(); }
+  /// The observer has heard of all removed messages before the result.
+  stream_seq settled_before() const { return index_.settled_before(); }
 
   // State and lookup.
 
-  /// For the searches of index/index_searches.hpp and match_search.hpp.
-  const message_index& index() const { return index_; }
+  const stream_marks& marks() const { return index_.marks; }
+  uint64_t messages() const { return index_.messages(); }
   store_state state() const;
   /// The same without `first_time`, which may take a read.
   store_state totals() const {
@@ -183,18 +211,22 @@ public:
   /// The first message, if state() lacks its time until a prefetch().
   std::optional<stream_seq> untimed_first() const;
   /// The share of a message in `bytes`; 0 if it is not there.
-  uint64_t size_of(stream_seq sequence) const;
+  attempt<uint64_t> size_of(stream_seq sequence) const;
   /// Nothing if it has no messages. O(its messages) once after its last one was removed, or many
   /// from the front; the observer then hears of those.
-  std::optional<subject_state> subject(std::string_view subject) const;
+  attempt<std::optional<subject_state>> subject(std::string_view subject) const;
   /// Its `last` alone, which a removal from the front leaves at hand.
   std::optional<stream_seq> last_of(std::string_view subject) const;
+  /// Returns whether the sequence lies within those of the subject.
+  bool fits_subject(stream_seq sequence, std::string_view subject) const;
   bool contains(stream_seq sequence) const;
+  /// The first message at or after `from`; `marks().next` if there is none.
+  stream_seq next_live(stream_seq from) const { return index_.next_live(from); }
   /// The first message at or after `from` whose subject matches; at once for `>`. Otherwise it
   /// takes about `at_most` steps of a match_search, which a caller with more to find keeps for
   /// itself.
   search_result next(std::string_view filter, stream_seq from, size_t at_most) const;
-  /// O(matching subjects), unless one of the newest messages matches; may read those.
+  /// O(matching subjects), unless one of the newest messages is in memory and matches.
   std::optional<stream_seq> last(std::string_view filter) const;
   /// The first message that is not older than `time`, if times rise with the sequence.
   search_result first_at(int64_t time) const;
@@ -202,14 +234,23 @@ public:
   /// ones may be too. O(segments), and needs no read.
   stream_seq old_segments_end(int64_t time) const;
   /// Visits matching subjects in order, beginning at the text `from`; looks at up to `at_most`
-  /// subjects. True if there are more: `from` says where to go on. The visitor must not change the
+  /// subjects. Unless it is done, `from` says where to go on. The visitor must not change the
   /// store.
-  bool subjects(std::string_view filter, std::string& from, size_t at_most,
-                const std::function<void(std::string_view, const subject_state&)>& visit) const;
+  step_result
+  subjects(std::string_view filter, std::string& from, size_t at_most,
+           const std::function<void(std::string_view, const subject_total&)>& visit) const;
+  /// Takes about `at_most` steps of a search, always with the same filters.
+  step_result advance(message_count& count, const subject_filters& filters, size_t at_most) const;
+  step_result advance(last_search& search, const subject_filters& filters, size_t at_most,
+                      const last_search::finding& found) const;
+  /// The work of all searches so far: one for each subject, slot or small message looked at.
+  uint64_t steps() const { return index_.steps; }
+  /// Counts the work of a caller's own search.
+  void add_steps(uint64_t steps) const { index_.steps += steps; }
   /// The messages with this sequence or a higher one. O(segments + messages of one segment).
   uint64_t messages_from(stream_seq from) const;
-  /// Those whose subject matches: a whole message_count at once.
-  uint64_t messages_from(std::string_view filter, stream_seq from) const;
+  /// Those whose subject matches: a whole message_count at once. Waits for the disk.
+  result<uint64_t> messages_from(std::string_view filter, stream_seq from) const;
   /// The sequences between first and last without a message, in order, from `from` on; passes up to
   /// `at_most` messages. True if there are more: `from` says where to go on. The visitor returns
   /// false to stop.
@@ -218,14 +259,34 @@ public:
 
   // Reading.
 
-  /// `not_found` only if there is no such message; any other error: its file cannot be opened.
+  /// `not_found` only if there is no such message; `unavailable` is a miss; any other error: its
+  /// file cannot be opened.
   result<place> place_of(stream_seq sequence) const;
+  /// Returns place_of() as work for any thread that may wait. It never misses, and may outlive the
+  /// store.
+  std::function<result<place>()> place_later(stream_seq sequence) const;
   /// Reads on this thread without waiting. The views live until the next call to the store. Errors
   /// as place::read() and place_of().
   result<message_view> read(stream_seq sequence) const;
-  /// Work for another thread, after which read() finds the message in memory. It fails only if the
-  /// disk does, not for a removed or damaged message. May outlive the store.
+  /// Work for another thread, after which read() finds the message in memory, and all pages are
+  /// there that calls have missed since the last prefetch(). It fails only if the disk does, not
+  /// for a removed or damaged message. May outlive the store.
   std::function<result<void>()> prefetch(stream_seq sequence) const;
+  /// Repeats `call`, which returns its miss, until that is none. Waits for the disk.
+  result<void> wait_for_reads(const std::function<std::optional<stream_seq>()>& call) const;
+  /// Counts the misses of pages. Unlike that of a record, a repeated one shows no failure.
+  uint64_t page_waits() const { return page_waits_; }
+
+  // Segments.
+
+  /// By sequence; the last one is written to.
+  const std::deque<std::shared_ptr<segment>>& segments() const { return index_.segments; }
+  /// The numbers of the segments in which a read has met damage.
+  const std::vector<uint64_t>& suspects() const { return index_.suspects; }
+  /// Allows or forbids to page more segments. Those that are paged stay so while the store is open.
+  void set_paging(bool on);
+  /// Returns whether a call may miss a page, now or before the next set_paging().
+  bool is_paged() const { return is_page_withheld_ != nullptr; }
 
   // Writing.
 
@@ -285,7 +346,9 @@ public:
   void compacted(const compaction& done);
 
 private:
+  friend class match_search;
   friend class store_snapshot;
+  friend const message_index& index_of(const stream_store& store); // for tests
 
   stream_store(file_system& files, store_options options);
 
@@ -294,6 +357,18 @@ private:
   removed remove_known(stream_seq sequence, std::string_view subject, bool erase);
   removed remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase);
   void erase_slot(segment& in, size_t slot);
+  bool is_paged(stream_seq /*sequence*/) const { return is_paged(); }
+  /// Returns whether the leader's entry is full of removals for which followers need pages.
+  bool defers_removal(stream_seq sequence) const;
+  /// Returns whether `withholds_page` makes the present call miss.
+  bool lacks_page() const { return is_page_withheld_ && withholds_page(); }
+  bool withholds_page() const;
+  /// The sequence that a miss names if it concerns no particular message.
+  stream_seq front() const { return std::max(index_.marks.live, stream_seq{1}); }
+  /// As subjects(), with the entries as the table has them. Returns true if there are more.
+  bool
+  visit_entries(std::string_view filter, std::string& from, size_t at_most,
+                const std::function<void(std::string_view, message_index::entry)>& visit) const;
   int64_t first_time() const;
   std::optional<stream_seq> last_among_newest(std::string_view filter) const;
   search_result first_in(const segment& in, int64_t time) const;
@@ -313,6 +388,9 @@ private:
   std::string removed_subject_; // a copy: the observer and snapshots reuse the reader's buffers
   mutable stream_seq timed_{};  // the message that first_time_ is of
   mutable int64_t first_time_ = 0;
+  mutable uint64_t page_waits_ = 0;
+  std::shared_ptr<std::atomic<bool>> is_page_withheld_; // only with `withholds_page`
+  bool has_planned_pages_ = false;                      // within with_pages_for()
 };
 
 } // namespace troupe::storage

@@ -79,7 +79,7 @@ void append_to(benchmark::State& state, file_system& files, medium kind, size_t 
       s.store->append(subjects[next], "", body, ++time);
       if (++next == subjects.size()) next = 0;
       if (const store_state now = s.store->state(); now.messages > keep)
-        s.store->remove_before(now.first + 1);
+        s.store->remove_before(now.first + 1).value();
     }
     s.commit();
   }
@@ -121,7 +121,7 @@ void replace_last_value(benchmark::State& state) {
   size_t next = 0;
   for (auto _ : state) {
     for (int64_t i = 0; i < batch; ++i) {
-      const auto old = s.store->subject(subjects[next]);
+      const auto old = s.store->subject(subjects[next]).value();
       s.store->append(subjects[next], "", body, 1);
       if (old) (void)s.store->remove(old->first, subjects[next]);
       if (++next == subjects.size()) next = 0;

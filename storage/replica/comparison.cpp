@@ -18,7 +18,7 @@ bool is_unused_store(const stream_store& store) {
 
 /// The leader has all messages from `at` to before `end`.
 std::string compare_presence(const stream_store& store, stream_seq at, stream_seq end) {
-  for (end = std::min(end, store.index().marks.next); at < end; ++at)
+  for (end = std::min(end, store.marks().next); at < end; ++at)
     if (!store.contains(at)) return removed_only_here(at);
   return {};
 }
@@ -38,10 +38,9 @@ result<slice_comparison> compare_sample(const stream_store& store, const message
 
 result<void> add_sample(const stream_store& store, stream_seq from, stream_seq theirs,
                         transfer_slice& slice) {
-  const message_index& index = store.index();
   stream_seq newest{};
-  for (stream_seq at = index.next_live(std::max(from, index.marks.live));
-       at <= theirs && at < slice.next; at = index.next_live(at + 1))
+  for (stream_seq at = store.next_live(std::max(from, store.marks().live));
+       at <= theirs && at < slice.next; at = store.next_live(at + 1))
     newest = at;
   if (newest == stream_seq{}) return {};
   const auto sample = store.read(newest);
@@ -55,7 +54,7 @@ result<slice_comparison> compare_slice(const stream_store& store, std::string_vi
                                        stream_seq from, stream_seq next, bool is_behind) {
   using format::effect_kind;
   slice_comparison out;
-  if (from >= store.index().marks.next || is_unused_store(store)) return out;
+  if (from >= store.marks().next || is_unused_store(store)) return out;
   message_view sample;
   format::effect effect;
   while (!slice.empty() && out.difference.empty()) {

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "protocol/invariant.hpp"
+
 namespace troupe::storage {
 namespace {
 
@@ -18,11 +20,10 @@ error lacks_sequences(stream_seq next, stream_seq wanted) {
 
 result<void> apply_removal(stream_store& store, const message_view& message, bool erase) {
   if (!store.contains(message.sequence)) {
-    if (erase) store.erase_removed(message.sequence); // a slice has only removed it
+    if (erase) invariant(!store.erase_removed(message.sequence)); // a slice has only removed it
     return {};
   }
-  const auto known = store.index().subjects().find(message.subject);
-  if (!known || message.sequence < known->first || message.sequence > known->last)
+  if (!store.fits_subject(message.sequence, message.subject))
     return error{errc::io_failed, "message " + std::to_string(value(message.sequence))
                                       + " has another subject than on the leader"};
   const auto gone = store.remove(message.sequence, message.subject, erase);
@@ -50,11 +51,24 @@ void set_store_mark(stream_store& store, raft::log_position at,
   else store.set_mark(at);
 }
 
+std::vector<planned_removal> removals_of(std::string_view entry) {
+  using format::effect_kind;
+  using kind = planned_removal::kind;
+  std::vector<planned_removal> all;
+  for (format::effect effect; !entry.empty() && format::take_effect(entry, effect);) {
+    const message_view& m = effect.message;
+    if (effect.kind == effect_kind::remove) all.push_back({kind::message, m.sequence, m.subject});
+    if (effect.kind == effect_kind::erase) all.push_back({kind::erasure, m.sequence, m.subject});
+    if (effect.kind == effect_kind::first) all.push_back({kind::front, m.sequence});
+  }
+  return all;
+}
+
 result<void> apply_effect(stream_store& store, const format::effect& effect,
                           const apply_listener& listener) {
   using format::effect_kind;
   const message_view& message = effect.message;
-  const stream_seq next = store.index().marks.next;
+  const stream_seq next = store.marks().next;
   switch (effect.kind) {
   case effect_kind::message:
     if (message.sequence > next) return lacks_sequences(next, message.sequence);
@@ -75,7 +89,7 @@ result<void> apply_effect(stream_store& store, const format::effect& effect,
     if (listener.on_id) listener.on_id(message.body, message.sequence, message.time);
     return {};
   case effect_kind::first:
-    store.remove_before(message.sequence);
+    store.remove_before(message.sequence).value();
     return {};
   default:
     return error{errc::malformed, "the leader has sent an effect in the wrong place"};

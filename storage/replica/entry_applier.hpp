@@ -3,10 +3,12 @@
 // A committed sequence never changes its content, and a removed message never returns. So an effect
 // that the store has already, from a transfer, changes no message.
 //
-// Needs no read. On the stream's reactor.
+// On the stream's reactor.
 #pragma once
 
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "protocol/result.hpp"
 #include "storage/replica/entry_format.hpp"
@@ -22,9 +24,12 @@ result<void> compare_digest(const stream_store& store, const format::store_diges
 /// Takes the last time from the leader too, unless a transfer has brought the store beyond it.
 void set_store_mark(stream_store& store, raft::log_position at, const format::store_digest& leader);
 
+/// Lists the removals of an entry, as far as it can be decoded. The views point into it.
+std::vector<planned_removal> removals_of(std::string_view entry);
+
 /// Stages a message, a skip, a removal, an erasure, an id or `first`. Errors: `malformed` for
 /// another kind; `io_failed` if the store lacks sequences before it, or has the message under
-/// another subject.
+/// another subject. A paged store has to be within stream_store::with_pages_for() for a removal.
 result<void> apply_effect(stream_store& store, const format::effect& effect,
                           const apply_listener& listener);
 

@@ -24,7 +24,9 @@ void entry_recorder::on_skip(sequence_range skipped, int64_t time) {
   format::put_skip(effects_, skipped, time);
 }
 
-void entry_recorder::on_remove(stream_seq sequence, std::string_view subject, bool erase) {
+void entry_recorder::on_remove(stream_seq sequence, std::string_view subject, bool erase,
+                               bool is_paged) {
+  paged_removals_ += is_paged ? 1 : 0;
   format::put_removal(effects_, sequence, subject, erase);
   if (erase) erased_.push_back(sequence);
 }
@@ -43,7 +45,7 @@ std::string entry_recorder::take() {
   if (first_ != stream_seq{}) format::put_first(effects_, std::exchange(first_, {}));
   if (const size_t size = effects_.size(); size > 0)
     expected_bytes_ = std::min(size + size / 8 + entry_end_bytes, most_expected_bytes);
-  messages_ = 0;
+  messages_ = paged_removals_ = 0;
   return std::exchange(effects_, {});
 }
 

@@ -18,15 +18,19 @@ namespace troupe::storage {
 
 class entry_recorder {
 public:
+  static constexpr size_t max_paged_removals = 2048;
+
   void on_append(const message_view& message);
   void on_skip(sequence_range skipped, int64_t time);
-  void on_remove(stream_seq sequence, std::string_view subject, bool erase);
+  void on_remove(stream_seq sequence, std::string_view subject, bool erase, bool is_paged);
   /// `next`: what the next message would have got before this call.
   void on_remove_before(stream_seq sequence, stream_seq next);
   void on_id(std::string_view id, stream_seq sequence, int64_t time);
 
   bool empty() const { return effects_.empty() && first_ == stream_seq{}; }
   size_t messages() const { return messages_; }
+  /// A follower has the pages for all removals of an entry in memory at once, so they are bounded.
+  bool is_full_of_paged_removals() const { return paged_removals_ >= max_paged_removals; }
   /// The messages that were erased since the last call.
   std::vector<stream_seq> take_erased() { return std::exchange(erased_, {}); }
   /// The effects since the last call.
@@ -37,7 +41,7 @@ private:
   /// A stream at its limit removes from the front after each message. One effect at the end of the
   /// entry has the same result.
   stream_seq first_{};
-  size_t expected_bytes_ = 0, messages_ = 0;
+  size_t expected_bytes_ = 0, messages_ = 0, paged_removals_ = 0;
   std::vector<stream_seq> erased_;
 };
 

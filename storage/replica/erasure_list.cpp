@@ -9,8 +9,8 @@ namespace {
 constexpr std::string_view erasure_list_name = ">erased";
 
 /// The consumer sequence counts the erasures, and the time is the index of the entry.
-std::vector<pending_message> pending_erasures(const consumer_log& log) {
-  for (stored_consumer& one : log.replayed().copy())
+std::vector<pending_message> pending_erasures(const consumer_replay& consumers) {
+  for (stored_consumer& one : consumers.copy())
     if (one.name == erasure_list_name) return std::move(one.state.pending);
   return {};
 }
@@ -29,15 +29,15 @@ void list_erasures(consumer_log& log, std::span<const stream_seq> erased, raft::
 
   const std::uint64_t total = count + erased.size();
   if (total / least_listed_erasures != count / least_listed_erasures)
-    for (const pending_message& old : pending_erasures(log))
+    for (const pending_message& old : pending_erasures(log.replayed()))
       if (total - value(old.consumer) >= least_listed_erasures) log.acked(list, old.stream);
   for (const stream_seq sequence : erased)
     log.delivered(list, sequence, consumer_seq{++count}, static_cast<std::int64_t>(value(entry)),
                   1);
 }
 
-std::vector<listed_erasure> listed_erasures(const consumer_log& log) {
-  const std::vector<pending_message> pending = pending_erasures(log);
+std::vector<listed_erasure> listed_erasures(const consumer_replay& consumers) {
+  const std::vector<pending_message> pending = pending_erasures(consumers);
   std::vector<listed_erasure> all;
   all.reserve(pending.size());
   for (const pending_message& one : pending)

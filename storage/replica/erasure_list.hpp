@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "protocol/raft/ids.hpp"
+#include "storage/consumer/consumer_replay.hpp"
 #include "storage/consumer_log.hpp"
 
 namespace troupe::storage {
@@ -26,7 +27,7 @@ struct listed_erasure {
 
 /// On a leader, once for an entry: stages the changes of the list. O(consumers).
 void list_erasures(consumer_log& log, std::span<const stream_seq> erased, raft::log_index entry);
-/// As of the last entry or snapshot. O(pending messages of all consumers).
-std::vector<listed_erasure> listed_erasures(const consumer_log& log);
+/// Reads the list from the consumers of an entry or snapshot. O(pending messages of all consumers).
+std::vector<listed_erasure> listed_erasures(const consumer_replay& consumers);
 
 } // namespace troupe::storage

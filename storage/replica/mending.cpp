@@ -64,7 +64,7 @@ public:
         live_(std::max({report_.live, reached.first, stream_seq{1}})), lost_(report_.lost) {}
 
   std::vector<segment_flaw> run() {
-    const auto& segments = store_.index().segments;
+    const auto& segments = store_.segments();
     const size_t count = report_.ends.size();
     uint64_t number = 1;
     stream_seq next = live_;

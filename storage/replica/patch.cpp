@@ -23,15 +23,14 @@ sequence_range first_unknown(const std::vector<sequence_range>& unknown, stream_
 
 result<store_patch> read_patch(const stream_store& store, sequence_range wanted,
                                patch_content content, const std::vector<sequence_range>& unknown) {
-  const message_index& index = store.index();
-  const stream_seq end = std::min(end_of(wanted), index.marks.next);
+  const stream_seq end = std::min(end_of(wanted), store.marks().next);
   if (wanted.first >= end) return store_patch{{{}, end_of(wanted), {}}, true};
   store_patch patch;
   std::string& bytes = patch.slice.bytes;
   stream_seq& at = patch.slice.next = wanted.first;
   for (size_t steps = 0; at < end && steps < most_patch_steps && bytes.size() < most_patch_bytes;
        ++steps) {
-    if (const stream_seq live = std::min(index.next_live(at), end); live > at) {
+    if (const stream_seq live = std::min(store.next_live(at), end); live > at) {
       const sequence_range lacked = first_unknown(unknown, at, live);
       if (lacked.first == wanted.first) return store_patch{{{}, end_of(lacked), {}}, true};
       if (lacked.first == at) break;

@@ -7,7 +7,6 @@
 #include "protocol/jetstream/publish_headers.hpp"
 #include "storage/replica/entry_applier.hpp"
 #include "storage/replica/entry_format.hpp"
-#include "storage/replica/erasure_list.hpp"
 
 namespace troupe::storage {
 
@@ -74,10 +73,29 @@ std::string replica_files::take_entry(raft::log_position at) {
 
 // Following.
 
-result<void> replica_files::apply(raft::log_position at, std::string_view entry, bool compares,
-                                  const apply_listener& listener) {
-  using format::effect_kind;
+result<std::optional<stream_seq>>
+replica_files::change_store(std::span<const planned_removal> removals,
+                            const std::function<result<void>()>& change) {
+  result<void> done;
+  const auto missing = store_.with_pages_for(removals, [&] { done = change(); });
+  if (!done) return done.error();
+  return missing;
+}
+
+result<std::optional<stream_seq>> replica_files::apply(raft::log_position at,
+                                                       std::string_view entry, bool compares,
+                                                       const apply_listener& listener) {
   invariant(!is_leading_);
+  const auto apply_all = [&] { return apply_whole(at, entry, compares, listener); };
+  if (store_.is_paged() && store_.mark().index < at.index)
+    return change_store(removals_of(entry), std::cref(apply_all));
+  if (auto done = apply_all(); !done) return done.error();
+  return std::optional<stream_seq>{};
+}
+
+result<void> replica_files::apply_whole(raft::log_position at, std::string_view entry,
+                                        bool compares, const apply_listener& listener) {
+  using format::effect_kind;
   const bool store_lacks_it = store_.mark().index < at.index;
   bool changes_store = false;
   std::string_view changes;
@@ -108,12 +126,15 @@ result<void> replica_files::apply(raft::log_position at, std::string_view entry,
   return compare_digest(store_, effect.digest);
 }
 
-void replica_files::declare_whole(raft::log_position at) {
+std::optional<stream_seq> replica_files::declare_whole(raft::log_position at) {
   // A peer that was behind may have sent a message whose erasure the damage had covered too.
-  for (const listed_erasure& one : listed_erasures(log_))
-    store_.erase_removed(one.sequence);
+  if (unerased_.empty()) unerased_ = listed_erasures(log_.replayed());
+  for (; !unerased_.empty(); unerased_.pop_back())
+    if (const auto missing = store_.erase_removed(unerased_.back().sequence)) return missing;
+  unerased_.shrink_to_fit();
   store_.set_mark(at);
   if (!std::exchange(has_consumers_, true)) invariant(static_cast<bool>(log_.enter(at, {})));
+  return std::nullopt;
 }
 
 } // namespace troupe::storage

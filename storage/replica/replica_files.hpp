@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "protocol/raft/ids.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/replica/entry_recorder.hpp"
+#include "storage/replica/erasure_list.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::storage {
@@ -82,18 +84,18 @@ public:
 
   // Following.
 
-  /// Stages the entry's effects in each file whose mark is before `at`. Never needs a read. Effects
-  /// that a transfer has anticipated change nothing. The digest is compared if `compares`, unless
-  /// the store's mark is beyond `at`. Errors, after which the files must not be written any more:
-  /// `malformed`; `unavailable` for an effect of a later release; `io_failed` if the digest
-  /// differs, or an effect does not fit what the files have.
-  result<void> apply(raft::log_position at, std::string_view entry, bool compares,
-                     const apply_listener& listener);
+  /// Stages all effects of the entry in each file whose mark is before `at`, or none and returns
+  /// the miss of a paged store. Effects that a transfer has anticipated change nothing. The digest
+  /// is compared if `compares`, unless the store's mark is beyond `at`. Errors, after which the
+  /// files must not be written any more: `malformed`; `unavailable` for an effect of a later
+  /// release; `io_failed` if the digest differs, or an effect does not fit what the files have.
+  result<std::optional<stream_seq>> apply(raft::log_position at, std::string_view entry,
+                                          bool compares, const apply_listener& listener);
 
   /// The consumer log has lost changes, so those of later entries are left out.
   void pass_over_consumers() { has_consumers_ = false; }
-  /// Ends a repair: both files count as having all entries up to `at`.
-  void declare_whole(raft::log_position at);
+  /// Ends a repair: both files count as having all entries up to `at`. Returns the miss.
+  [[nodiscard]] std::optional<stream_seq> declare_whole(raft::log_position at);
 
   // Transfers. The leader may change between two slices.
 
@@ -111,14 +113,21 @@ public:
   std::string snapshot() const;
   /// After the last slice: replaces the consumers, overwrites the messages that were erased
   /// meanwhile, and gives both files the mark `at`. With the jobs that follow, a crash leaves the
-  /// old consumers with their mark or the new ones with `at`. Errors as for apply(), but they
-  /// change nothing.
-  result<void> install(raft::log_position at, std::string_view snapshot);
+  /// old consumers with their mark or the new ones with `at`. A miss and errors as for apply(),
+  /// but they change nothing.
+  result<std::optional<stream_seq>> install(raft::log_position at, std::string_view snapshot);
 
 private:
+  /// Calls `change` within stream_store::with_pages_for(), and returns its error or the miss.
+  result<std::optional<stream_seq>> change_store(std::span<const planned_removal> removals,
+                                                 const std::function<result<void>()>& change);
+  result<void> apply_whole(raft::log_position at, std::string_view entry, bool compares,
+                           const apply_listener& listener);
+
   stream_store& store_;
   consumer_log& log_;
   entry_recorder recorder_;
+  std::vector<listed_erasure> unerased_; // the rest of a declare_whole() that has missed
   bool is_leading_ = false, has_erasure_ = false, has_consumers_ = true;
 };
 

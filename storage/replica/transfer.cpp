@@ -37,12 +37,14 @@ error lacks_earlier_slice(stream_seq next) {
 result<search_result> apply_gone(stream_store& store, sequence_range gone, uint32_t& done,
                                  size_t& steps) {
   using outcome = search_result::outcome;
-  const message_index& index = store.index();
+  const stream_marks& marks = store.marks();
   const stream_seq end = end_of(gone);
-  if (gone.first > index.marks.next) return lacks_earlier_slice(index.marks.next);
-  if (gone.first <= index.marks.live) store.remove_before(end);
-  for (stream_seq at = index.next_live(gone.first + std::min<uint64_t>(done, gone.count));
-       at < std::min(end, index.marks.next); at = index.next_live(at)) {
+  if (gone.first > marks.next) return lacks_earlier_slice(marks.next);
+  if (gone.first <= marks.live)
+    if (const auto missing = store.remove_before(end).needs_read)
+      return search_result{outcome::needs_read, *missing};
+  for (stream_seq at = store.next_live(gone.first + std::min<uint64_t>(done, gone.count));
+       at < std::min(end, marks.next); at = store.next_live(at)) {
     done = static_cast<uint32_t>(std::min<uint64_t>(at - gone.first, UINT32_MAX));
     if (++steps > most_applied_steps) return search_result{outcome::more, at};
     const auto removal = store.remove(at);
@@ -50,18 +52,17 @@ result<search_result> apply_gone(stream_store& store, sequence_range gone, uint3
     if (removal.error().code != errc::unavailable) return removal.error();
     return search_result{outcome::needs_read, at};
   }
-  if (end > index.marks.next) store.skip(end - index.marks.next, index.marks.last_time);
+  if (end > marks.next) store.skip(end - marks.next, marks.last_time);
   return search_result{};
 }
 
 result<void> apply_slice_effect(stream_store& store, const format::effect& effect,
                                 const apply_listener& listener) {
   using format::effect_kind;
-  if (effect.kind == effect_kind::first || effect.kind == effect_kind::id)
-    return apply_effect(store, effect, listener);
+  if (effect.kind == effect_kind::id) return apply_effect(store, effect, listener);
   if (effect.kind != effect_kind::message && effect.kind != effect_kind::needs)
     return error{errc::malformed, "a slice has an effect of an entry"};
-  const stream_seq next = store.index().marks.next;
+  const stream_seq next = store.marks().next;
   if (effect.message.sequence > next) return lacks_earlier_slice(next);
   return effect.kind == effect_kind::needs ? result<void>{} : apply_effect(store, effect, listener);
 }
@@ -70,16 +71,16 @@ result<void> apply_slice_effect(stream_store& store, const format::effect& effec
 
 result<transfer_slice> replica_files::read_slice(stream_seq from, stream_seq theirs,
                                                  stream_seq last, std::size_t most_bytes) const {
-  const message_index& index = store_.index();
-  invariant(last < index.marks.next);
-  const stream_seq end = last + 1, first = std::min(index.marks.live, end);
+  const stream_marks& marks = store_.marks();
+  invariant(last < marks.next);
+  const stream_seq end = last + 1, first = std::min(marks.live, end);
   transfer_slice slice;
   stream_seq& at = slice.next = std::max(from, first);
   format::put_first(slice.bytes, first);
   if (at < end) format::put_needs(slice.bytes, std::max(at, std::min(theirs, last) + 1));
   for (size_t steps = 0; at < end && steps < most_slice_steps; ++steps) {
     if (steps > 0 && slice.bytes.size() >= most_bytes) break;
-    if (const stream_seq live = std::min(index.next_live(at), end); live > at) {
+    if (const stream_seq live = std::min(store_.next_live(at), end); live > at) {
       format::put_gone(slice.bytes, {at, live - at});
       at = live;
       continue;
@@ -119,6 +120,11 @@ result<search_result> replica_files::apply_slice(std::string_view slice, std::ui
       if (!removal) return removal.error();
       step = *removal;
       if (step.what != search_result::outcome::none) break;
+    } else if (effect.kind == format::effect_kind::first) {
+      if (const auto missing = store_.remove_before(effect.message.sequence).needs_read) {
+        step = {search_result::outcome::needs_read, *missing};
+        break;
+      }
     } else if (auto done = apply_slice_effect(store_, effect, listener); !done) {
       return done.error();
     }
@@ -135,26 +141,35 @@ std::string replica_files::snapshot() const {
   return bytes;
 }
 
-result<void> replica_files::install(raft::log_position at, std::string_view snapshot) {
+result<std::optional<stream_seq>> replica_files::install(raft::log_position at,
+                                                         std::string_view snapshot) {
   format::effect consumers, end;
   for (format::effect* effect : {&consumers, &end})
-    if (auto done = format::take_effect(snapshot, *effect); !done) return done;
+    if (auto done = format::take_effect(snapshot, *effect); !done) return done.error();
   if (consumers.kind != format::effect_kind::consumers || end.kind != format::effect_kind::digest
       || !snapshot.empty())
     return error{errc::malformed, "the leader has sent a malformed snapshot"};
-  const stream_seq next = std::max(store_.index().marks.next, end.digest.first);
+  const stream_seq next = std::max(store_.marks().next, end.digest.first);
   if (next <= end.digest.last) return lacks_earlier_slice(next);
-  if (auto done = log_.install(at, consumers.message.body); !done) return done;
-  has_consumers_ = true;
-  store_.remove_before(end.digest.first);
-  for (const listed_erasure& one : listed_erasures(log_)) {
-    // The store's mark and its erasures survive a crash together. The node's log may still have a
-    // message that the store has erased.
-    if (one.entry > store_.mark().index) store_.erase_removed(one.sequence);
-    has_erasure_ = true;
-  }
-  set_store_mark(store_, at, end.digest);
-  return {};
+  consumer_replay theirs;
+  if (auto done = theirs.apply_entry(consumers.message.body); !done) return done.error();
+  const std::vector<listed_erasure> erasures = listed_erasures(theirs);
+  std::vector<planned_removal> removals{{planned_removal::kind::front, end.digest.first}};
+  // The store's mark and its erasures survive a crash together. The node's log may still have a
+  // message that the store has erased.
+  for (const listed_erasure& one : erasures)
+    if (one.entry > store_.mark().index)
+      removals.push_back({planned_removal::kind::erasure, one.sequence});
+  return change_store(removals, [&]() -> result<void> {
+    if (auto done = log_.install(at, consumers.message.body); !done) return done;
+    has_consumers_ = true;
+    has_erasure_ = has_erasure_ || !erasures.empty();
+    store_.remove_before(end.digest.first).value();
+    for (const planned_removal& one : std::span{removals}.subspan(1))
+      invariant(!store_.erase_removed(one.sequence));
+    set_store_mark(store_, at, end.digest);
+    return {};
+  });
 }
 
 } // namespace troupe::storage

@@ -96,7 +96,7 @@ private:
     std::set<std::string> keys;
     for (const auto& [seq, key] : left_)
       if (keys.insert(key).second && !out_.contains(seq) && due.size() < batch) due.push_back(seq);
-    while (store().settle(100) || !c().cursor().prepare(100)) {
+    while (!store().settle(100).is_done || !c().cursor().prepare(100).is_done) {
     }
     REQUIRE(take(static_cast<int>(batch)) == due);
     out_.insert(due.begin(), due.end());
@@ -126,7 +126,7 @@ private:
   void remove_front() {
     if (left_.empty()) return;
     const std::uint64_t end = std::next(left_.begin(), below(left_.size()))->first;
-    store().remove_before(stream_seq{end});
+    store().remove_before(stream_seq{end}).value();
     while (left_.begin()->first < end)
       forget(left_.begin()->first);
   }
@@ -234,7 +234,7 @@ TEST_CASE_METHOD(queue_bench, "dead letters: refused ones are tried seldom, and 
   answer(take(1).at(0), "+TERM");
   confirm(letters().at(0));
   CHECK_FALSE(store().contains(stream_seq{100}));
-  store().remove_before(stream_seq{101});
+  store().remove_before(stream_seq{101}).value();
   after(5s);
   CHECK(c().take_letter_trouble(now).lost == 99);
   observe::job_snapshot jobs;

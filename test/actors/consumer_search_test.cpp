@@ -9,6 +9,7 @@
 #include "test/actors/stream_fixture.hpp"
 #include "test/catch.hpp"
 #include "test/effort.hpp"
+#include "test/storage/store_probe.hpp"
 
 using namespace troupe;
 using namespace troupe::jetstream;
@@ -34,7 +35,7 @@ struct search_bench : stream_port, consumer_listener, delivery_sink {
   }
 
   storage::stream_store& store() { return f.core->store(); }
-  uint64_t steps() { return store().index().steps; }
+  uint64_t steps() { return store().steps(); }
   uint64_t publish(const std::string& subject) {
     const stream_seq seq = store().append(subject, {}, "x", f.now);
     set->set_committed(seq);
@@ -93,10 +94,10 @@ struct cursor_model {
     const uint64_t draw = random() % 20;
     if (draw == 0) {
       const uint64_t front = std::min(value(all.first) + random() % 400, value(all.last) + 1);
-      b.store().remove_before(stream_seq{front});
+      b.store().remove_before(stream_seq{front}).value();
       left.erase(left.begin(), left.lower_bound(front));
     } else if (draw < 3) {
-      b.store().settle(random() % 300);
+      (void)b.store().settle(random() % 300);
     } else if (draw < 8) {
       const stream_seq some = all.first + random() % (all.last + 2 - all.first);
       if (b.store().remove(some)) left.erase(value(some));
@@ -134,7 +135,7 @@ TEST_CASE("consumer search: counts hold beside changes, and are 0 at the last me
     model.left.erase(model.left.begin(), model.left.lower_bound(200));
     for (int step = 0; step < 300; ++step) {
       model.change();
-      if (!c.cursor().prepare(40)) continue;
+      if (!c.cursor().prepare(40).is_done) continue;
       REQUIRE(c.cursor().remaining() >= model.left.size());
       if (!c.may_count_removed()) REQUIRE(c.cursor().remaining() == model.left.size());
       too_high += c.cursor().remaining() > model.left.size() ? 1 : 0;
@@ -159,7 +160,7 @@ TEST_CASE("consumer search: a removal from the front costs the same with consume
       b.create("C" + std::to_string(n), R"("filter_subject":"k.*.new")");
     const uint64_t before = b.steps();
     for (uint64_t front = 1501; front <= 4501; front += 1500)
-      b.store().remove_before(stream_seq{front});
+      b.store().remove_before(stream_seq{front}).value();
     const uint64_t cost = b.steps() - before;
     if (consumers > 0) CHECK(has(b.call("INFO.S.C0", ""), R"("num_pending":1500)"));
     return cost;
@@ -174,7 +175,7 @@ TEST_CASE("consumer search: pending messages end with the front, however it is r
   b.pull(*b.set->find("C"), 300);
   const uint64_t front = GENERATE(10, 200, 301);
   b.notices.clear();
-  b.store().remove_before(stream_seq{front});
+  b.store().remove_before(stream_seq{front}).value();
   CHECK(has(b.call("INFO.S.C", ""), R"("num_ack_pending":)" + std::to_string(301 - front) + ","));
   CHECK(b.notices.size() == front - 1);
 }
@@ -218,7 +219,7 @@ TEST_CASE("consumer search: the count of a removed damaged message ends with it"
     b.publish(subject);
   b.create("C", R"("filter_subject":"a.*")");
   REQUIRE(b.store().commit_here());
-  const auto in = b.store().index().find(stream_seq{2});
+  const auto in = index_of(b.store()).find(stream_seq{2});
   b.f.files.flip("/s/1.seg", 8 * (in.in->index.offset(in.slot) + in.in->index.size(in.slot) - 1));
   b.store().rest();
   b.f.files.is_cached = true;
@@ -233,11 +234,11 @@ TEST_CASE("stream search: a batch is counted while earlier messages of its subje
     b.publish("a");
   b.publish("b");
   const bool is_settling = GENERATE(false, true);
-  if (is_settling) b.store().remove_before(stream_seq{5000});
+  if (is_settling) b.store().remove_before(stream_seq{5000}).value();
   const auto answers =
       b.f.ask(api_call::direct_get, R"({"next_by_subj":"a","seq":5991,"batch":2})", [&] {
-        if (is_settling) b.store().settle(1000);
-        else b.store().remove_before(b.store().totals().first + 20);
+        if (is_settling) (void)b.store().settle(1000);
+        else b.store().remove_before(b.store().totals().first + 20).value();
       });
   CHECK(has(answers.back(), "Nats-Num-Pending: 8\r\nNats-Last-Sequence: 5992\r\n"));
 }

@@ -240,8 +240,8 @@ TEST_CASE("consumer: counts and deliveries agree with a model under random remov
       const uint64_t draw = random() % 100,
                      some = value(state.first) + random() % (draw == 0 ? 3000 : 6);
       if (draw < 4 && some <= value(state.last)) {
-        b.store().remove_before(stream_seq{some});
-        while (b.store().settle(100)) {
+        b.store().remove_before(stream_seq{some}).value();
+        while (!b.store().settle(100).is_done) {
         }
         for (auto* one : {&left, &pending})
           one->erase(one->begin(), one->lower_bound(some));
@@ -249,6 +249,8 @@ TEST_CASE("consumer: counts and deliveries agree with a model under random remov
         if (b.store().remove(stream_seq{some})) left.erase(some), pending.erase(some);
       } else if (draw < 17) {
         b.reopen();
+        while (b.set->clean().what != request_step::outcome::done) { // it counts in steps
+        }
       } else if (draw < 35 && !pending.empty()) {
         b.answer(pending.extract(std::next(pending.begin(), random() % pending.size())).value(),
                  "");

@@ -136,9 +136,9 @@ struct addressed_run : two_streams {
   }
   void remove(bool from_front) {
     const std::uint64_t seq = random() % (jobs() + 1);
-    if (from_front) s.store().remove_before(stream_seq{seq + 1});
+    if (from_front) s.store().remove_before(stream_seq{seq + 1}).value();
     else static_cast<void>(s.store().remove(stream_seq{seq}));
-    s.store().settle(SIZE_MAX);
+    (void)s.store().settle(SIZE_MAX);
     for (auto& some : owed)
       some.erase(some.lower_bound(from_front ? 0 : seq), some.upper_bound(seq));
   }

@@ -86,7 +86,7 @@ TEST_CASE("scrubber: a round does not end before each segment has a verdict") {
   storage::memory_file_system disk;
   storage::test::test_replica own(disk, 1024);
   REQUIRE(own.open());
-  while (own.store->index().segments.size() < 3) {
+  while (own.store->segments().size() < 3) {
     own.store->append("s", {}, std::string(600, 'x'), 1);
     REQUIRE(own.write());
   }

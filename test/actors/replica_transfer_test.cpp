@@ -215,7 +215,7 @@ TEST_CASE("transfer: a stream without messages takes one slice, for its ids") {
   for (std::size_t index = 1; index <= 6; ++index)
     REQUIRE(f.follower.files->apply(entry_at(index), f.entries[index - 1], true, f.listener));
   for (stream_copy* one : {&f.leader, &f.follower})
-    one->core->store().remove_before(stream_seq{7});
+    one->core->store().remove_before(stream_seq{7}).value();
   f.seal();
   f.receive(f.exchange());
   f.receive(f.exchange());
@@ -355,7 +355,7 @@ TEST_CASE(
   transfer_pair f;
   f.level = copied_ids.since;
   for (stream_copy* one : {&f.leader, &f.follower})
-    one->core->store().remove_before(stream_seq{last + 1});
+    one->core->store().remove_before(stream_seq{last + 1}).value();
   for (std::uint64_t seq = 1; seq <= last; ++seq)
     f.leader.core->add_id(std::to_string(seq), stream_seq{seq}, 1);
   f.seal();

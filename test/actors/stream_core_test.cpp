@@ -54,7 +54,7 @@ TEST_CASE("stream core: a successor inherits the ids of removed messages, and no
   };
   for (std::uint64_t n = 1; n <= removed; ++n)
     publish(n);
-  f.core->store().remove_before(stream_seq{removed + 1});
+  f.core->store().remove_before(stream_seq{removed + 1}).value();
   f.core->store().shrink();
   REQUIRE(f.core->store().commit_here());
   publish(removed + 1);
@@ -192,7 +192,7 @@ TEST_CASE("stream requests: long searches take several steps", "[jetstream]") {
   CHECK(has(f.ask(api_call::direct_get, R"({"multi_last":[">"]})").at(0), "413 Too Many Results"));
 
   f.ask(api_call::stream_purge, R"({"filter":"odd.*","keep":2500})",
-        [&f] { f.core->store().remove_before(stream_seq{500}); });
+        [&f] { f.core->store().remove_before(stream_seq{500}).value(); });
   CHECK(f.messages("odd.*") == 2500);
   CHECK(f.messages("odd.1001") == 1);
 }
@@ -216,7 +216,7 @@ TEST_CASE("stream requests: deleted sequences are written in steps", "[jetstream
   for (const uint64_t seq : {1UL, 20'000UL, 20'003UL, 20'005UL})
     f.core->append_mirrored(stream_seq{seq}, second_ns, "a", "", "", f.out);
   const auto answers = f.ask(api_call::stream_info, R"({"deleted_details":true})",
-                             [&f] { f.core->store().remove_before(stream_seq{2}); });
+                             [&f] { f.core->store().remove_before(stream_seq{2}).value(); });
   CHECK(has(answers.at(0), R"("deleted":[20001,20002,20004],)"));
 }
 

@@ -23,8 +23,9 @@ inline void step_clock(stream_clock& clock, std::int64_t& now, std::chrono::nano
 struct stream_fixture {
   using texts = std::vector<std::string>;
 
-  explicit stream_fixture(const std::function<void(stream_config&)>& change = {}, uint64_t seed = 1)
-      : files(seed) {
+  explicit stream_fixture(const std::function<void(stream_config&)>& change = {}, uint64_t seed = 1,
+                          std::function<bool()> withholds = {})
+      : files(seed), withholds_page(std::move(withholds)) {
     config.name = "S";
     config.subjects = {">"};
     config.max_msg_size = -1;
@@ -41,6 +42,7 @@ struct stream_fixture {
     storage::store_options options;
     options.directory = "/s";
     options.kind = storage::medium::memory;
+    options.withholds_page = withholds_page;
     auto store = open_store(files, options, config.duplicate_window, now);
     REQUIRE(store);
     return std::move(*store);
@@ -106,15 +108,21 @@ struct stream_fixture {
     stream_request request;
     request.call = call;
     request.body = body;
-    while (serve(request, *core, facts, now, answers).what != request_step::outcome::done)
+    while (!follow(serve(request, *core, facts, now, answers)))
       between();
     return answers.all;
+  }
+  /// Fetches what the step has missed. Returns whether it was the last one.
+  bool follow(const request_step& step) {
+    if (step.what == request_step::outcome::needs_read)
+      REQUIRE(core->store().prefetch(step.sequence)());
+    return step.what == request_step::outcome::done;
   }
   std::string last(const std::string& subject) {
     return ask(api_call::direct_get, R"({"last_by_subj":")" + subject + "\"}").at(0);
   }
   uint64_t messages(std::string_view filter = ">") const {
-    return core->store().messages_from(filter, {});
+    return *core->store().messages_from(filter, {});
   }
 
   std::int64_t now = 1'767'225'600 * second_ns; // 2026-01-01
@@ -123,6 +131,7 @@ struct stream_fixture {
   std::shared_ptr<usage_meter> server = std::make_shared<usage_meter>();
   std::shared_ptr<usage_meter> account = std::make_shared<usage_meter>();
   storage::test::faulty_file_system files;
+  std::function<bool()> withholds_page;
   std::optional<stream_core> core;
   std::optional<stream_intake> intake;
   held_answers out;

@@ -53,7 +53,8 @@ struct upkept_bucket {
   }
   void put(std::uint64_t key, std::size_t bytes) {
     const std::string subject = "k." + std::to_string(key);
-    if (const auto before = store->subject(subject)) REQUIRE(store->remove(before->first, subject));
+    if (const auto before = store->subject(subject).value())
+      REQUIRE(store->remove(before->first, subject));
     store->append(subject, "", std::string(bytes, 'x'), 1);
   }
 
@@ -80,7 +81,7 @@ TEST_CASE_METHOD(upkept_bucket, "upkeep: a quiet stream takes twice its messages
   turn();
   pass(5s);
   CHECK(files.used() <= 2 * store->totals().bytes + (256 << 10));
-  store->remove_before(store->totals().last + 1);
+  store->remove_before(store->totals().last + 1).value();
   turn();
   pass(5s);
   CHECK(files.used() <= 4096);

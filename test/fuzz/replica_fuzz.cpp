@@ -24,8 +24,8 @@ void require(const T& holds) {
 result<void> receive(test_replica& one, uint8_t kind, raft::log_position at,
                      std::string_view bytes) {
   if (kind % 4 == 0) return one.apply_slice(bytes);
-  if (kind % 4 == 1) return one.files->install(at, bytes);
-  return one.files->apply(at, bytes, kind % 4 == 2, {});
+  if (kind % 4 == 1) return one.install(at, bytes);
+  return one.apply(at, bytes, kind % 4 == 2);
 }
 
 /// Only the messages: changes that no consumer makes can lead to states that no snapshot restores.
@@ -45,7 +45,7 @@ void transfer_to_empty(const test_replica& from, raft::log_position at) {
     require(slice && slice->next > next && to.apply_slice(slice->bytes));
     next = slice->next;
   }
-  require(to.files->install(at, from.files->snapshot()));
+  require(to.install(at, from.files->snapshot()));
   require_same_messages(to.content(), from.content());
 }
 

@@ -80,6 +80,8 @@ enum class rare_path : uint8_t {
   direct_get,
   dead_letter,
   overtaken_key,
+  missed_page,
+  end_of_paging,
   // releases
   way_back,
   refused_upgrade,
@@ -199,6 +201,8 @@ inline constexpr std::array rare_path_names{
     "a direct get found a message",
     "a job became a dead letter",
     "a job passed an earlier one that waited for its key",
+    "a store missed a page",
+    "an update ended the paging of a stream",
     "a server went back to the earlier release",
     "an older member kept the level from rising",
     "the level rose in the midst of faults",

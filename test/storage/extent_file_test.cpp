@@ -114,7 +114,7 @@ TEST_CASE("extent: a segment that is cut anywhere loses the messages behind the 
 TEST_CASE("extent: purged messages are not lost with their segment") {
   extent_fixture f;
   REQUIRE(f.publish(2));
-  f.store->remove_before(stream_seq{3});
+  f.store->remove_before(stream_seq{3}).value();
   REQUIRE(f.publish(1));
   REQUIRE(f.files.remove("s/1.seg"));
   f.open();
@@ -125,7 +125,7 @@ TEST_CASE("extent: an emptied stream keeps it without a block") {
   extent_fixture f;
   REQUIRE((f.add_consumer("first") && f.publish(2)));
   REQUIRE(f.files.used("s/extent") == 88);
-  f.store->remove_before(stream_seq{3});
+  f.store->remove_before(stream_seq{3}).value();
   f.store->shrink();
   f.store->record_extent();
   REQUIRE((f.store->commit_here() && f.add_consumer("second")));
@@ -157,7 +157,7 @@ TEST_CASE("extent: a stream that is emptied around a restart frees the block too
   extent_fixture f;
   REQUIRE(f.publish(1));
   if (restarts_first) f.open();
-  f.store->remove_before(stream_seq{2});
+  f.store->remove_before(stream_seq{2}).value();
   f.store->record_extent();
   REQUIRE(f.store->commit_here());
   if (!restarts_first) f.open();
@@ -175,7 +175,7 @@ TEST_CASE("extent: a power cut while it changes its form raises no alarm") {
     uint64_t confirmed = 0;
     for (int turn = 0; turn < 3 && f.publish(2); ++turn) {
       confirmed = f.last();
-      f.store->remove_before(stream_seq{confirmed + 1});
+      f.store->remove_before(stream_seq{confirmed + 1}).value();
       f.store->shrink();
       f.store->record_extent();
       if (!f.store->commit_here() || !f.add_consumer(std::to_string(turn))) break;
@@ -240,7 +240,7 @@ TEST_CASE("extent: a release without it may change the files in between") {
   REQUIRE((f.publish(5) && f.add_consumer("large", 10'000)));
   f.open(extent_rule::none);
   REQUIRE(f.publish(4));
-  f.store->remove_before(stream_seq{10});
+  f.store->remove_before(stream_seq{10}).value();
   f.log->remove(f.log->take_consumers().at(0).number);
   f.log->shrink(true);
   REQUIRE((f.store->commit_here() && f.commit_log()));

@@ -28,6 +28,8 @@ struct member {
     replica.options.random = [salts = std::make_shared<std::mt19937_64>(seed)] {
       return (*salts)();
     };
+    replica.options.pages = seed % 2 == 0;
+    replica.options.withholds_page = withhold_pages(seed, 5);
   }
 
   faulty_file_system disk;
@@ -73,6 +75,7 @@ public:
     for (member& one : members_) {
       REQUIRE(follow(one, entries_.size()));
       REQUIRE(checkpoint(one));
+      counts_["missed page"] += one.replica.misses > 0 ? 1 : 0;
       survive(one, false);
       REQUIRE(one.replica.content() == contents_.back());
       // A crash may bring back a segment that was removed as a whole, until the next job.
@@ -94,6 +97,10 @@ private:
     return all;
   }
 
+  static void fetch(const stream_store& store, std::optional<stream_seq> missing) {
+    if (missing) (void)store.prefetch(stream_seq{*missing})();
+  }
+
   void change_messages(stream_store& store) {
     const store_state now = store.totals();
     const stream_seq some = now.first + pick(std::min<uint64_t>(now.last + 1 - now.first, 200) + 3);
@@ -104,14 +111,16 @@ private:
     } else if (what < 10) {
       const stream_seq sequence = what < 6 ? some : now.last;
       const bool erases = pick(4) == 0;
-      if (store.remove(sequence, erases) && erases) erasing_.push_back(tag_of(sequence));
+      const auto gone = store.remove(sequence, erases);
+      if (gone && erases) erasing_.push_back(tag_of(sequence));
+      if (!gone) fetch(store, sequence);
     } else if (what == 10) {
-      store.remove_before(pick(4) == 0 ? some : now.first + pick(3));
+      fetch(store, store.remove_before(pick(4) == 0 ? some : now.first + pick(3)).needs_read);
     } else if (what == 11 && pick(3) == 0) {
       purge_request request;
       request.filter = test_filters()[pick(test_filters().size())];
       request.keep = pick(2);
-      store.purge(request, 1 + pick(20));
+      fetch(store, store.purge(request, 1 + pick(20)));
     } else {
       store.append(test_subjects()[pick(test_subjects().size())],
                    pick(3) == 0 ? "NATS/1.0\r\n\r\n" : "",
@@ -174,8 +183,7 @@ private:
     for (; count > 0 && one.applied < entries_.size(); --count) {
       const uint64_t i = one.applied++;
       const bool is_exact = one.applied >= one.exact_from;
-      const auto done =
-          one.replica.files->apply(position(one.applied, terms_[i]), entries_[i], is_exact, {});
+      const auto done = one.replica.apply(position(one.applied, terms_[i]), entries_[i], is_exact);
       INFO("entry " << one.applied << ": " << (done ? "" : done.error().context));
       REQUIRE(done);
       if (!tidy(one)) return false;
@@ -202,13 +210,14 @@ private:
       const auto slice = source.read_slice(from, theirs.last, last, pick(3000));
       INFO((slice ? "" : slice.error().context));
       REQUIRE(slice);
+      fetch(*leader().replica.store, slice->needs_read);
       one.exact_from = entries_.size();
       REQUIRE(one.replica.apply_slice(slice->bytes));
       from = slice->next;
       if (!tidy(one)) return false;
       if (pick(40) == 0) return true;
     }
-    REQUIRE(one.replica.files->install(position(index, terms_[index - 1]), snapshot));
+    REQUIRE(one.replica.install(position(index, terms_[index - 1]), snapshot));
     one.applied = index;
     one.exact_from = std::max(one.exact_from, index);
     if (!checkpoint(one)) return false;
@@ -294,7 +303,7 @@ TEST_CASE("replica: followers equal their leader after crashes, transfers and ch
     group{static_cast<uint64_t>(seed), counts}.run(200);
   }
   for (const char* path : {"comparison", "compaction", "transfer", "crash", "crash in a transfer",
-                           "change of leader"}) {
+                           "change of leader", "missed page"}) {
     CAPTURE(path);
     CHECK(counts[path] > 0);
   }

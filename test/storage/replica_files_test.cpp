@@ -29,7 +29,7 @@ struct replica_pair {
 
   std::string take() { return leader.files->take_entry(position(++index)); }
   result<void> apply(std::string_view entry) {
-    return follower.files->apply(position(index), entry, true, listener);
+    return follower.apply(position(index), entry, true, listener);
   }
   void replicate() {
     REQUIRE(apply(take()));
@@ -52,7 +52,7 @@ struct replica_pair {
       bytes += slice->bytes.size();
       from = slice->next;
     }
-    REQUIRE(follower.files->install(position(index), leader.files->snapshot()));
+    REQUIRE(follower.install(position(index), leader.files->snapshot()));
     return bytes;
   }
 
@@ -100,7 +100,7 @@ TEST_CASE("replica: a summary keeps the mark until a new segment has it") {
   }
   REQUIRE(two.follower.compact());
   REQUIRE(two.follower.write());
-  const auto& segments = two.follower.store->index().segments;
+  const auto& segments = two.follower.store->segments();
   const std::string last = segments.back()->file->path;
   REQUIRE(segments[segments.size() - 2]->has_summary);
   // The job that began the last segment is lost but for the head of its first frame.
@@ -161,7 +161,7 @@ TEST_CASE("replica: a transfer overwrites the messages that were erased meanwhil
       two.leader.files->read_slice(stream_seq{1}, last, last, 1000)->bytes));
   REQUIRE(two.follower.write());
   if (GENERATE(false, true)) REQUIRE(two.follower.open());
-  REQUIRE(two.follower.files->install(head, snapshot));
+  REQUIRE(two.follower.install(head, snapshot));
   CHECK(two.follower.files->take_erasure());
   REQUIRE(two.apply(late));
   REQUIRE(two.follower.write());
@@ -169,9 +169,9 @@ TEST_CASE("replica: a transfer overwrites the messages that were erased meanwhil
   CHECK(two.disk.contains("only removed"));
   CHECK(two.follower.content() == two.leader.content());
 
-  const size_t erasures = two.follower.store->index().segments.back()->erasures;
+  const size_t erasures = two.follower.store->segments().back()->erasures;
   two.transfer();
-  CHECK(two.follower.store->index().segments.back()->erasures == erasures);
+  CHECK(two.follower.store->segments().back()->erasures == erasures);
 }
 
 TEST_CASE("replica: a repeated erasure leaves sound files") {
@@ -206,7 +206,7 @@ TEST_CASE("replica: the list of erasures keeps the latest ones") {
     list_erasures(*two.leader.log, erased, raft::log_index{entries});
     (void)two.take();
   }
-  const std::vector<listed_erasure> listed = listed_erasures(*two.leader.log);
+  const std::vector<listed_erasure> listed = listed_erasures(two.leader.log->replayed());
   REQUIRE(listed.size() == 3 * erased.size());
   CHECK(listed.front().entry == raft::log_index{3});
   CHECK(listed.back().sequence == last);
@@ -215,7 +215,7 @@ TEST_CASE("replica: the list of erasures keeps the latest ones") {
 TEST_CASE("replica: the highest sequences travel, and outlive a restart") {
   replica_pair two{300};
   const uint64_t first = GENERATE(uint64_t{INT64_MAX} - 3, UINT64_MAX - 21);
-  two.leader.store->remove_before(stream_seq{first});
+  two.leader.store->remove_before(stream_seq{first}).value();
   two.append(10);
   two.replicate();
   two.append(10);
@@ -273,7 +273,7 @@ TEST_CASE("replica: large removals make small entries and slices") {
   replica_pair two;
   two.append(20'000);
   two.replicate();
-  two.leader.store->remove_before(stream_seq{5000});
+  two.leader.store->remove_before(stream_seq{5000}).value();
   const std::string entry = two.take();
   CHECK(entry.size() < 40);
   REQUIRE(two.apply(entry));
@@ -300,7 +300,7 @@ TEST_CASE("replica: a lost slice is an error, not a gap") {
     const auto slice = two.leader.files->read_slice(stream_seq{5}, theirs, last, 1000);
     CHECK_FALSE(two.follower.apply_slice(slice->bytes));
   }
-  CHECK_FALSE(two.follower.files->install(position(1), two.leader.files->snapshot()));
+  CHECK_FALSE(two.follower.install(position(1), two.leader.files->snapshot()));
   CHECK(two.follower.store->totals().last == stream_seq{});
 }
 
@@ -376,4 +376,34 @@ TEST_CASE("replica: the tools read a replicated stream and pass over the node's 
             "A > ORDERS: 1 messages, 31 bytes, last sequence 1, 1 consumers, replicated"});
   REQUIRE(dump_store(tool, ""));
   CHECK(lines.size() == 4);
+}
+
+TEST_CASE("replica: an entry has a bounded number of removals for which followers need pages") {
+  constexpr uint64_t bound = entry_recorder::max_paged_removals;
+  replica_pair two;
+  two.leader.options.pages = true;
+  two.leader.options.withholds_page = [] { return false; };
+  REQUIRE(two.leader.open());
+  two.leader.files->lead();
+  stream_store& store = *two.leader.store;
+  two.append(bound + 100);
+  two.replicate();
+
+  purge_request request;
+  request.filter = "a.*";
+  REQUIRE(store.purge(request, SIZE_MAX));
+  CHECK(request.total.messages == bound);
+  const uint64_t waits = store.page_waits();
+  const stream_seq left = store.totals().first;
+  for (const auto& late : {store.remove(left), store.remove(left, "a.6")}) {
+    REQUIRE_FALSE(late);
+    CHECK(late.error().code == errc::unavailable);
+  }
+  CHECK(store.page_waits() == waits + 2);
+  two.replicate();
+
+  REQUIRE_FALSE(store.purge(request, SIZE_MAX));
+  CHECK(request.done);
+  two.replicate();
+  CHECK(two.follower.store->totals().messages == 0);
 }

@@ -6,8 +6,11 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
+#include "protocol/invariant.hpp"
+#include "storage/replica/entry_applier.hpp"
 #include "storage/replica/replica_files.hpp"
 
 namespace troupe::storage::test {
@@ -38,6 +41,7 @@ struct test_replica {
   std::unique_ptr<stream_store> store;
   std::unique_ptr<consumer_log> log;
   std::optional<replica_files> files;
+  uint64_t misses = 0; // of entries and snapshots
 
   result<void> open() {
     files.reset();
@@ -66,8 +70,8 @@ struct test_replica {
 
   /// True if there was a compaction to run.
   bool compact() const {
-    while (store->settle(100)) {
-    }
+    while (store->has_settling_work())
+      (void)store->wait_for_reads([this] { return store->settle(100).needs_read; });
     const auto copy = store->plan_compaction();
     if (!copy) return false;
     (void)copy->run();
@@ -80,16 +84,35 @@ struct test_replica {
       const auto step = files->apply_slice(slice, progress, listener);
       if (!step) return step.error();
       if (step->what == search_result::outcome::none) return {};
+      if (step->what == search_result::outcome::needs_read) (void)store->prefetch(step->sequence)();
     }
+  }
+
+  /// Repeats a change of the files after each miss, which must have changed nothing.
+  template <class F>
+  result<void> change_whole(const F& change) {
+    for (;; ++misses) {
+      const auto before = std::pair{digest_of(*store), files->marks()};
+      const result<std::optional<stream_seq>> missing = change();
+      if (!missing || !*missing) return missing ? result<void>{} : missing.error();
+      invariant(before == std::pair{digest_of(*store), files->marks()});
+      if (auto done = store->prefetch(**missing)(); !done) return done;
+    }
+  }
+  result<void> apply(raft::log_position at, std::string_view entry, bool compares,
+                     const apply_listener& listener = {}) {
+    return change_whole([&] { return files->apply(at, entry, compares, listener); });
+  }
+  result<void> install(raft::log_position at, std::string_view snapshot) {
+    return change_whole([&] { return files->install(at, snapshot); });
   }
 
   replica_content content() const {
     const store_state now = store->totals();
     replica_content all{{}, now.first, now.last, now.bytes, now.last_time, files->consumers()};
     std::string buffer;
-    const message_index& index = store->index();
-    for (stream_seq at = now.first; at <= now.last; at = index.next_live(at + 1)) {
-      const auto where = store->place_of(at);
+    for (stream_seq at = now.first; at <= now.last; at = store->next_live(at + 1)) {
+      const auto where = store->place_later(at)();
       if (!where) continue;
       if (const auto m = where->read(buffer, wait_mode::may_wait))
         all.messages.try_emplace(at, m->time, m->subject, m->headers, m->body);

@@ -53,7 +53,7 @@ struct mending_pair {
 
   std::vector<uint64_t> scrub() const {
     std::vector<uint64_t> damaged;
-    for (const auto& in : own.store->index().segments) {
+    for (const auto& in : own.store->segments()) {
       segment_check check(own.store->files(), in);
       check.run();
       if (check.has_found_damage()) damaged.push_back(check.number());
@@ -108,7 +108,7 @@ TEST_CASE("mending: a replica equals its peer again after any damage, and a cras
     REQUIRE(*read_hole(f.disk, "s") == hole_kind::messages);
 
     REQUIRE(f.own.apply_slice(f.fetch({stream_seq{1}, 40}, patch_content::removals)));
-    f.own.files->declare_whole(position(40));
+    REQUIRE_FALSE(f.own.files->declare_whole(position(40)));
     REQUIRE((f.own.write() && close_hole(f.own.store->files(), false) && f.own.open()));
     REQUIRE(f.own.content().messages == f.peer.content().messages);
     REQUIRE(compare_digest(*f.own.store, f.reached));
@@ -171,11 +171,11 @@ TEST_CASE("mending: a lost first segment is missing also if the others have no f
   faulty_file_system disk(1);
   test_replica one(disk, 1024);
   REQUIRE(one.open());
-  while (one.store->index().segments.size() < 2) {
+  while (one.store->segments().size() < 2) {
     one.store->append("s", {}, std::string(600, 'x'), 1);
     REQUIRE(one.write());
   }
-  const stream_seq second = one.store->index().segments[1]->index.first();
+  const stream_seq second = one.store->segments()[1]->index.first();
   REQUIRE((disk.remove("s/1.seg") && (*disk.open("s/2.seg"))->truncate(140) && one.open()));
   const std::vector<sequence_range> missing = find_flaws(*one.store, {}).at(0).missing;
   REQUIRE(missing.size() == 1);

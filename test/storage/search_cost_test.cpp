@@ -9,6 +9,7 @@
 #include "storage/match_search.hpp"
 #include "test/catch.hpp"
 #include "test/storage/faulty_file_system.hpp"
+#include "test/storage/store_probe.hpp"
 
 using namespace troupe;
 using namespace troupe::storage;
@@ -34,10 +35,10 @@ struct searched_store {
       REQUIRE(store->commit_here());
     }
   }
-  uint64_t steps() const { return store->index().steps; }
+  uint64_t steps() const { return store->steps(); }
   size_t slots() const {
     size_t sum = 0;
-    for (const auto& in : store->index().segments)
+    for (const auto& in : store->segments())
       sum += in->index.slots();
     return sum;
   }
@@ -60,10 +61,10 @@ struct searched_store {
   }
   std::vector<std::string> list(const std::string& filter, size_t at_once) const {
     std::vector<std::string> found;
-    const auto note = [&](std::string_view one, const subject_state&) { found.emplace_back(one); };
+    const auto note = [&](std::string_view one, const subject_total&) { found.emplace_back(one); };
     std::string from;
     for (bool more = true; more;)
-      more = store->subjects(filter, from, at_once, note);
+      more = !store->subjects(filter, from, at_once, note).is_done;
     return found;
   }
 
@@ -102,7 +103,7 @@ TEST_CASE_METHOD(searched_store, "search: a damaged message is found if it match
   for (const char* subject : {"a.1", "b.1", "a.2"})
     add(subject);
   compact();
-  const auto in = store->index().find(stream_seq{2});
+  const auto in = index_of(*store).find(stream_seq{2});
   files.flip("s/1.seg", 8 * (in.in->index.offset(in.slot) + in.in->index.size(in.slot) - 1));
   store->rest();
   REQUIRE(store->read(stream_seq{2}).error().code == errc::malformed);
@@ -138,8 +139,8 @@ TEST_CASE_METHOD(searched_store,
 TEST_CASE_METHOD(searched_store, "search: a subject's last message is at hand after a removal") {
   for (int i = 0; i < 4000; ++i)
     add(i % 2 == 0 ? "a" : "b");
-  store->remove_before(stream_seq{3000});
-  REQUIRE(store->index().is_unsettled());
+  store->remove_before(stream_seq{3000}).value();
+  REQUIRE(store->is_unsettled());
   const uint64_t before = steps();
   CHECK(store->last("a") == stream_seq{3999});
   CHECK(steps() == before);
@@ -148,14 +149,14 @@ TEST_CASE_METHOD(searched_store, "search: a subject's last message is at hand af
 TEST_CASE_METHOD(searched_store, "search: the messages of a large removal are settled once") {
   for (int i = 0; i < 8000; ++i)
     add(i % 2 == 0 ? "a" : "b");
-  store->remove_before(stream_seq{6001});
+  store->remove_before(stream_seq{6001}).value();
   uint64_t before = steps();
   REQUIRE(store->remove(stream_seq{6001}));
   REQUIRE(store->remove(stream_seq{7001}));
   CHECK(steps() - before < 300);
-  CHECK(store->subject("a")->messages == 998);
+  CHECK(store->subject("a").value()->messages == 998);
   before = steps();
-  CHECK(store->subject("a")->first == stream_seq{6003});
+  CHECK(store->subject("a").value()->first == stream_seq{6003});
   CHECK(steps() == before);
 }
 
@@ -178,7 +179,7 @@ TEST_CASE_METHOD(searched_store, "search: the index knows the subject of each me
   REQUIRE(store->remove(stream_seq{4}));
   REQUIRE(store->remove(stream_seq{7}));
   for (const uint64_t n : {1, 2, 3, 5, 6})
-    CHECK(store->index().subject_of(stream_seq{n}) == subjects[n - 1]);
+    CHECK(index_of(*store).subject_of(stream_seq{n}) == subjects[n - 1]);
 }
 
 TEST_CASE_METHOD(searched_store, "search: a wildcard costs by the tokens of its level") {

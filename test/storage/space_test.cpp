@@ -41,7 +41,7 @@ struct small_disk {
     return commit();
   }
   void compact() {
-    store->settle(SIZE_MAX);
+    (void)store->settle(SIZE_MAX);
     REQUIRE(commit());
     while (const auto work = store->plan_compaction()) {
       REQUIRE(work->run());
@@ -88,7 +88,7 @@ TEST_CASE_METHOD(small_disk, "space: an emptied stream and its consumers shrink 
     REQUIRE(put("a", 1000));
   }
   log->acked_up_to(worker, stream_seq{300}, consumer_seq{300});
-  store->remove_before(stream_seq{301});
+  store->remove_before(stream_seq{301}).value();
   store->shrink();
   log->shrink(true);
   compact();
@@ -140,7 +140,7 @@ TEST_CASE_METHOD(small_disk, "space: removals and acks free a full disk") {
   REQUIRE(reserve.is_full());
   open();
   log->acked_up_to(worker, stream_seq{1}, consumer_seq{1});
-  store->remove_before(store->totals().last);
+  store->remove_before(store->totals().last).value();
   store->tidy(1);
   compact();
   CHECK_FALSE(is_log_full);
@@ -159,7 +159,7 @@ TEST_CASE_METHOD(small_disk,
   reserve.grow(0);
   files.space = files.used();
   if (is_ack) log->acked_up_to(worker, stream_seq{1}, consumer_seq{1});
-  else store->remove_before(stream_seq{2});
+  else store->remove_before(stream_seq{2}).value();
   CHECK(commit());
   CHECK_FALSE(is_log_full);
   CHECK(reserve.is_full());

@@ -132,7 +132,7 @@ struct ten_segments {
     REQUIRE(store->commit_here());
   }
   void remove_before(uint64_t sequence) const {
-    store->remove_before(stream_seq{sequence});
+    store->remove_before(stream_seq{sequence}).value();
     REQUIRE(store->commit_here());
   }
 
@@ -208,7 +208,7 @@ TEST_CASE("snapshot: it fails and keeps nothing if it cannot keep all") {
   }
   SECTION("the erasure of a removed message") {
     REQUIRE(s.store->remove(stream_seq{5}));
-    s.store->erase_removed(stream_seq{5});
+    REQUIRE_FALSE(s.store->erase_removed(stream_seq{5}));
   }
   SECTION("the end of the store") { s.store.reset(); }
   CHECK_FALSE(snapshot.batch_from({}));

@@ -14,6 +14,7 @@
 #include "storage/match_search.hpp"
 #include "storage/stream_store.hpp"
 #include "test/catch.hpp"
+#include "test/storage/store_probe.hpp"
 #include "test/storage/stream_model.hpp"
 
 namespace troupe::storage::test {
@@ -69,13 +70,17 @@ struct following_observer final : store_observer {
   }
 };
 
-/// The seed also chooses the cipher and whether segments are compressed.
+/// The seed also chooses the cipher, whether segments are compressed, and whether pages are missed.
 class stream_driver {
 public:
   stream_driver(file_system& files, store_options options, uint64_t seed)
       : model(options.kind), files_(files), options_(std::move(options)), random_(seed) {
     model.next = options_.first;
     options_.key = test_key(seed);
+    if (seed % 4 >= 2) {
+      options_.pages = true;
+      options_.withholds_page = withhold_pages(seed, 6);
+    }
     compress = seed % 7 >= 4 || seed == 1;
   }
 
@@ -114,10 +119,25 @@ public:
   }
 
   /// What only the reader pool may wait for.
-  void fetch(stream_seq s) {
-    std::string buffer;
-    const auto where = store->place_of(s);
-    if (where) (void)where->read(buffer, wait_mode::prefetch);
+  void fetch(stream_seq s) { (void)store->prefetch(s)(); }
+  void fetch(std::optional<stream_seq> missing) {
+    if (!missing) return;
+    REQUIRE(*missing != stream_seq{});
+    fetch(*missing);
+  }
+  /// Returns whether the work is done.
+  bool follow(const step_result& step) {
+    REQUIRE_FALSE((step.is_done && step.needs_read));
+    fetch(step.needs_read);
+    return step.is_done;
+  }
+  /// Repeats a call that returns an `attempt` until it has its value.
+  template <class F>
+  auto insist(const F& call) {
+    auto got = call();
+    for (; got.needs_read; got = call())
+      fetch(got.needs_read);
+    return got.known;
   }
 
   void remove(stream_seq s, bool erase) {
@@ -141,7 +161,7 @@ public:
     request.keep = pick(3);
     const removed expected = model.purge(request.filter, request.before, request.keep);
     for (int steps = 0; !request.done; ++steps) {
-      store->purge(request, 1 + pick(5));
+      fetch(store->purge(request, 1 + pick(5)));
       REQUIRE(steps < 100'000);
     }
     same(request.total, expected);
@@ -169,14 +189,15 @@ public:
     case 4:
     case 5: {
       const stream_seq s = pick(6) == 0 ? some_sequence() : store->state().first + pick(3);
-      same(store->remove_before(s), model.remove_before(s));
+      const removed gone = insist([&] { return store->remove_before(s); });
+      same(gone, model.remove_before(s));
       break;
     }
     case 6:
       if (pick(4) == 0) purge();
       break;
     case 7:
-      store->settle(pick(5));
+      follow(store->settle(pick(5)));
       break;
     default:
       append();
@@ -217,10 +238,10 @@ public:
     find_beside_changes(filters);
     std::map<std::string, stream_seq> lasts, expected;
     const stream_seq up_to = some_sequence();
-    for (last_search search{up_to};
-         !search.advance(store->index(), filters, 1 + pick(4), [&](auto subject, stream_seq last) {
-           REQUIRE(lasts.emplace(subject, last).second);
-         });) {
+    const auto note = [&](std::string_view subject, stream_seq last) {
+      REQUIRE(lasts.emplace(subject, last).second);
+    };
+    for (last_search search{up_to}; !follow(store->advance(search, filters, 1 + pick(4), note));) {
     }
     for (const auto& [s, m] : model.messages)
       if (s <= up_to && filters.matches(m.subject)) expected[m.subject] = s;
@@ -228,7 +249,7 @@ public:
   }
 
   void compare() {
-    while (store->settle(1 + pick(100))) {
+    while (!follow(store->settle(1 + pick(100)))) {
     }
     REQUIRE(observer_.subjects.size() == model.messages.size());
     compare_state();
@@ -266,7 +287,10 @@ public:
     REQUIRE(static_cast<bool>(got) == (expected != model.messages.end()));
     if (got) REQUIRE(copy_of(*got) == expected->second);
     std::string buffer;
-    const auto where = store->place_of(s);
+    const uint64_t size = insist([&] { return store->size_of(s); });
+    REQUIRE((size > 0) == (expected != model.messages.end()));
+    const auto where = store->place_later(s)();
+    REQUIRE(static_cast<bool>(where) == (size > 0));
     if (where) REQUIRE(copy_of(*where->read(buffer, wait_mode::may_wait)) == expected->second);
   }
 
@@ -302,18 +326,20 @@ private:
 
   void compare_subjects() {
     for (const std::string& subject : test_subjects())
-      same(store->subject(subject), model.subject(subject));
+      same(insist([&] { return store->subject(subject); }), model.subject(subject));
     const std::string& filter = test_filters()[pick(test_filters().size())];
     std::string from, before;
     size_t found = 0, expected = 0;
-    for (bool more = true; more;)
-      more =
-          store->subjects(filter, from, 1 + pick(4), [&](auto subject, const subject_state& state) {
-            REQUIRE(before < subject);
-            before = subject;
-            same(state, model.subject(subject));
-            ++found;
-          });
+    const auto note = [&](std::string_view subject, const subject_total& total) {
+      REQUIRE(before < subject);
+      before = subject;
+      const subject_state state = model.subject(before).value();
+      REQUIRE(total.messages == state.messages);
+      REQUIRE(total.last == state.last);
+      ++found;
+    };
+    while (!follow(store->subjects(filter, from, 1 + pick(4), note))) {
+    }
     for (const std::string& subject : test_subjects())
       expected += matches_filter(subject, filter) && model.subject(subject);
     REQUIRE(found == expected);
@@ -342,7 +368,7 @@ private:
       REQUIRE(got == model.next_match(filter, from));
       REQUIRE(store->last(filter) == model.last_match(filter));
       REQUIRE(store->messages_from(from) == model.count(">", from));
-      REQUIRE(store->messages_from(filter, from) == model.count(filter, from));
+      REQUIRE(*store->messages_from(filter, from) == model.count(filter, from));
     }
     const auto time = static_cast<int64_t>(pick(static_cast<uint64_t>(now_) + 2));
     REQUIRE(search([&](stream_seq) { return store->first_at(time); }) == model.first_at(time));
@@ -353,7 +379,7 @@ private:
     message_count count{from};
     observer_.filters = &filters;
     observer_.count = &count;
-    while (observer_.count != nullptr && !count.advance(store->index(), filters, 1 + pick(4)))
+    while (observer_.count != nullptr && !follow(store->advance(count, filters, 1 + pick(4))))
       change();
     if (std::exchange(observer_.count, nullptr) == nullptr) return;
     uint64_t expected = 0;
@@ -375,6 +401,7 @@ private:
                        [&](const auto& m) { return filters.matches(m.second.subject); });
       if (got.what == search_result::outcome::none) REQUIRE(expected == model.messages.end());
       else searched = got.sequence;
+      if (got.what == search_result::outcome::needs_read) fetch(got.sequence);
       if (got.what == search_result::outcome::found) {
         REQUIRE(expected != model.messages.end());
         REQUIRE(got.sequence == expected->first);

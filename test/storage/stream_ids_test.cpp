@@ -50,7 +50,7 @@ struct store_with_ids {
   }
   bool commit() { return static_cast<bool>(store->commit_here()); }
   bool purge() {
-    store->remove_before(store->totals().last + 1);
+    store->remove_before(store->totals().last + 1).value();
     store->shrink();
     return commit();
   }
@@ -150,12 +150,12 @@ TEST_CASE("ids: a damaged one is noticed though its segment has a summary") {
     REQUIRE(f.commit());
   }
   f.open();
-  REQUIRE(f.store->index().segments.front()->has_summary);
-  CHECK(f.store->index().suspects.empty());
+  REQUIRE(f.store->segments().front()->has_summary);
+  CHECK(f.store->suspects().empty());
   REQUIRE(f.disk.flip("/s/1.seg", 8 * 238));
   f.open();
   CHECK(f.known() == 60);
-  CHECK(f.store->index().suspects == std::vector<uint64_t>{1});
+  CHECK(f.store->suspects() == std::vector<uint64_t>{1});
 }
 
 TEST_CASE("ids: segments that go after an opening by a fast clock leave their ids") {
@@ -171,7 +171,7 @@ TEST_CASE("ids: a purge frees a disk that has no room for them") {
   store_with_ids f;
   REQUIRE(f.publish(300));
   const uint64_t full = f.disk.used();
-  f.store->remove_before(stream_seq{301});
+  f.store->remove_before(stream_seq{301}).value();
   const auto job = f.store->take_job();
   REQUIRE((job->write() && job->sync()));
   const bool stays_full = GENERATE(false, true);

@@ -107,7 +107,7 @@ TEST_CASE_METHOD(counted_store, "store: a start reads summaries instead of full 
   open({5, [&](const message_view& m) { told += m.headers == "id" ? 1 : 100; }});
   CHECK(told == 1);
   CHECK(files.read_bytes < store->totals().bytes / 8);
-  CHECK(store->subject("k.7")->messages == 2);
+  CHECK(store->subject("k.7").value()->messages == 2);
   for (uint64_t i = 0; i < 60'000; i += 7)
     REQUIRE(store->last("k." + std::to_string(i)) == stream_seq{i + 2});
 }
@@ -209,8 +209,8 @@ TEST_CASE_METHOD(counted_store, "store: a start merges subjects of any bytes and
   open();
   REQUIRE(store->totals().subjects == model.size());
   for (const auto& [subject, all] : model) {
-    REQUIRE(store->subject(subject)->messages == all.size());
-    REQUIRE(store->messages_from(subject, all.back()) == 1);
+    REQUIRE(store->subject(subject).value()->messages == all.size());
+    REQUIRE(*store->messages_from(subject, all.back()) == 1);
   }
 }
 

@@ -33,7 +33,12 @@ consumer_answer after(const answer<stream_seq>& unfinished) {
   return {{}, false, {}, request_step::after(unfinished)};
 }
 
-bool make_exact(const consumer_call& call, consumer_set& consumers, consumer_core& consumer) {
+consumer_answer after(const storage::step_result& unfinished) {
+  return {{}, false, {}, request_step::of(unfinished)};
+}
+
+storage::step_result make_exact(const consumer_call& call, consumer_set& consumers,
+                                consumer_core& consumer) {
   stream_seq& front = call.progress.front;
   // A consumer that is still counting may be overtaken until it is ready.
   if (front == stream_seq{} || !consumer.cursor().is_ready())
@@ -59,16 +64,17 @@ bool is_beyond_scope(const consumer_call& call, std::string_view name, consumer_
 /// As nats-server, a start by time skips to the first message that a filter matches, if that is
 /// neither behind `from` nor the last of the stream. Only a displayed number depends on it, which
 /// is not worth a long turn.
-stream_seq first_match(const consumer_config& config, const storage::stream_store& store,
-                       stream_seq from) {
+storage::attempt<stream_seq> first_match(const consumer_config& config,
+                                         const storage::stream_store& store, stream_seq from) {
   constexpr uint64_t most_subjects = 4096;
-  if (store.totals().subjects > most_subjects || config.filters().empty()) return from;
+  if (store.totals().subjects > most_subjects || config.filters().empty()) return {from};
   const stream_seq last = store.totals().last;
   storage::message_count count{stream_seq{}};
   const storage::subject_filters filters{config.filters()};
-  if (!count.advance(store.index(), filters, 2 * most_subjects)) return from;
+  const storage::step_result step = store.advance(count, filters, 2 * most_subjects);
+  if (!step.is_done) return {from, step.needs_read};
   const stream_seq first = count.first();
-  return first > from && first < last ? first : from;
+  return {first > from && first < last ? first : from};
 }
 
 answer<stream_seq> start_of(const consumer_config& config, const stream_core& stream,
@@ -76,7 +82,8 @@ answer<stream_seq> start_of(const consumer_config& config, const stream_core& st
   using outcome = storage::search_result::outcome;
   const storage::stream_store& store = stream.store();
   const storage::store_state state = store.totals();
-  const auto has_lasts = [&] {
+  const auto find_lasts = [&]() -> storage::step_result {
+    if (config.filters().empty()) return {true};
     if (!progress.lasts) progress.lasts.emplace(config.filters());
     return config.deliver == deliver_policy::last ? progress.lasts->step(store)
                                                   : progress.lasts->step_to_oldest(store);
@@ -87,11 +94,11 @@ answer<stream_seq> start_of(const consumer_config& config, const stream_core& st
     break;
   case deliver_policy::last_per_subject:
     if (stream.config().max_msgs_per_subject == 1) break;
-    if (!config.filters().empty() && !has_lasts()) return {};
+    if (const auto step = find_lasts(); !step.is_done) return {{}, {}, step.needs_read};
     start = progress.lasts ? std::min(state.last, progress.lasts->oldest()) : state.last;
     break;
   case deliver_policy::last:
-    if (!config.filters().empty() && !has_lasts()) return {};
+    if (const auto step = find_lasts(); !step.is_done) return {{}, {}, step.needs_read};
     start = progress.lasts ? progress.lasts->newest() : state.last;
     break;
   case deliver_policy::new_messages:
@@ -103,8 +110,11 @@ answer<stream_seq> start_of(const consumer_config& config, const stream_core& st
   case deliver_policy::by_start_time:
     const auto first = store.first_at(config.opt_start_time.value_or(api_time{}).unix_ns());
     if (first.what == outcome::needs_read) return {{}, {}, first.sequence};
-    start =
-        first.what == outcome::found ? first_match(config, store, first.sequence) : state.last + 1;
+    start = state.last + 1;
+    if (first.what != outcome::found) break;
+    const storage::attempt<stream_seq> match = first_match(config, store, first.sequence);
+    if (match.needs_read) return {{}, {}, match.needs_read};
+    start = match.known;
     break;
   }
   return {std::max(start, state.first)};
@@ -224,9 +234,10 @@ std::optional<api_error> check_rules(const consumer_call& call, create_consumer_
 consumer_answer confirm_change(const consumer_call& call, consumer_set& consumers) {
   consumer_progress& progress = call.progress;
   consumer_core* consumer = consumers.find(progress.changed);
-  const bool waits = consumer != nullptr && !make_exact(call, consumers, *consumer);
-  consumers.delay_answer(waits ? consumer : nullptr);
-  if (waits) return later();
+  const storage::step_result step =
+      consumer != nullptr ? make_exact(call, consumers, *consumer) : storage::step_result{true};
+  consumers.delay_answer(step.is_done ? nullptr : consumer);
+  if (!step.is_done) return after(step);
   if (consumer == nullptr) return refused(call, absence_of(progress.changed, consumers));
   const consumer_info info = consumer->info(call.now);
   if (call.subject.call == api_call::consumer_reset)
@@ -326,13 +337,14 @@ std::vector<std::string> names_within(const request_scope& scope, consumer_set& 
 
 consumer_answer list_consumer_infos(const consumer_call& call, consumer_set& consumers) {
   consumer_listing& list = *call.progress.listing;
-  const std::uint64_t& steps = consumers.stream().store().index().steps;
-  const std::uint64_t end = steps + items_per_step;
+  const storage::stream_store& store = consumers.stream().store();
+  const std::uint64_t end = store.steps() + items_per_step;
   const std::size_t end_cost = list.cost + listed_cost_per_step;
   for (; list.next < list.names.size() && list.cost < max_page_cost; ++list.next) {
     consumer_core* one = consumers.find(list.names[list.next]);
     if (one == nullptr) continue;
-    if (steps >= end || list.cost >= end_cost || !make_exact(call, consumers, *one)) return later();
+    if (store.steps() >= end || list.cost >= end_cost) return later();
+    if (const auto step = make_exact(call, consumers, *one); !step.is_done) return after(step);
     list.cost += json_cost(to_json(one->config()));
     list.infos.push_back(to_json(one->info(call.now)));
   }
@@ -442,7 +454,7 @@ consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& con
   if (what == api_call::consumer_pause) return pause_consumer(call, consumers, *consumer);
   if (what == api_call::consumer_unpin) return unpin_consumer(call, *consumer);
   if (what == api_call::consumer_reset) return reset_consumer(call, consumers, *consumer);
-  if (!make_exact(call, consumers, *consumer)) return later();
+  if (const auto step = make_exact(call, consumers, *consumer); !step.is_done) return after(step);
   return {consumer_response(what, consumer->info(call.now))};
 }
 

@@ -116,13 +116,12 @@ consumer_info consumer_core::info(std::int64_t now) {
   return out;
 }
 
-stream_seq consumer_core::oldest_message() {
+storage::search_result consumer_core::oldest_message() {
   if (is_idle() && host_.exclusions.count(name_) > 0) return {};
   stream_seq oldest = holds_messages() ? ledger_.held().begin()->first : stream_seq{UINT64_MAX};
   if (const message* first = ledger_.pending().first()) oldest = std::min(oldest, first->stream);
-  if (oldest != stream_seq{UINT64_MAX}) return oldest;
-  const storage::search_result next = cursor_.peek();
-  return next.what == storage::search_result::outcome::found ? next.sequence : stream_seq{};
+  if (oldest == stream_seq{UINT64_MAX}) return cursor_.peek();
+  return {storage::search_result::outcome::found, oldest};
 }
 
 storage::stored_consumer consumer_core::stored() const {

@@ -85,9 +85,8 @@ public:
   bool has_waiting_letters() const { return letters_ && ledger_.exhausted() > 0; }
   /// Messages wait for earlier ones of their keys.
   bool holds_messages() const { return !ledger_.held().empty(); }
-  /// Of the messages that wait for a delivery or an ack; 0 if there is none, or it is not known
-  /// yet.
-  stream_seq oldest_message();
+  /// Searches the oldest of the messages that wait for a delivery or an ack.
+  storage::search_result oldest_message();
   letter_trouble take_letter_trouble(std::int64_t now) {
     return letters_->take_trouble(steady(now));
   }

@@ -75,9 +75,9 @@ std::optional<delivery_step> consumer_core::deliver_next(delivery_sink& out, std
   }
   const bool is_at_cursor = seq == stream_seq{};
   if (is_at_cursor) {
-    const std::uint64_t steps = host_.store.index().steps;
+    const std::uint64_t steps = host_.store.steps();
     const storage::search_result next = cursor_.peek();
-    budget -= static_cast<std::int64_t>(host_.store.index().steps - steps) * cost_of_search_step;
+    budget -= static_cast<std::int64_t>(host_.store.steps() - steps) * cost_of_search_step;
     if (next.what == found::needs_read) return delivery_step{step::needs_read, next.sequence};
     if (next.what == found::more) {
       budget = std::min<std::int64_t>(budget, 0);

@@ -244,13 +244,15 @@ void consumer_set::drop_requests() {
     consumer.drop_requests();
 }
 
-bool consumer_set::make_exact(consumer_core& consumer, stream_seq front) {
-  if (!consumer.cursor().prepare(items_per_step)) return false;
+storage::step_result consumer_set::make_exact(consumer_core& consumer, stream_seq front) {
+  const storage::step_result counting = consumer.cursor().prepare(items_per_step);
+  if (!counting.is_done) return counting;
   const auto is_exact = [&] {
-    return stream_.store().index().settled_before() >= front || !consumer.may_count_removed();
+    return stream_.store().settled_before() >= front || !consumer.may_count_removed();
   };
-  if (!is_exact()) stream_.store().settle(items_per_step);
-  return is_exact();
+  if (is_exact()) return {true};
+  const std::optional<stream_seq> missing = stream_.store().settle(items_per_step).needs_read;
+  return is_exact() ? storage::step_result{true} : storage::step_result{false, missing};
 }
 
 // Changes of the store.
@@ -269,14 +271,14 @@ void consumer_set::on_remove(stream_seq seq, std::string_view subject) {
 
 void consumer_set::before_remove_before(stream_seq seq) {
   host_.exclusions.erase_before(seq);
-  const storage::message_index& index = stream_.store().index();
+  const storage::stream_store& store = stream_.store();
   if (consumers_.empty()) return;
   if (!purging_) {
-    if (seq - index.marks.live <= most_advised_removals) return;
-    stream_seq at = index.marks.live;
+    if (seq - store.marks().live <= most_advised_removals) return;
+    stream_seq at = store.marks().live;
     for (std::uint64_t n = 0; n < most_advised_removals && at < seq; ++n)
-      at = index.next_live(at + 1);
-    if (at >= std::min(seq, index.marks.next)) return;
+      at = store.next_live(at + 1);
+    if (at >= std::min(seq, store.marks().next)) return;
   }
   for (auto& [name, consumer] : consumers_)
     consumer.on_remove_before(seq, false, now_);
@@ -284,7 +286,7 @@ void consumer_set::before_remove_before(stream_seq seq) {
 
 std::size_t consumer_set::on_settled(std::string_view subject, std::span<const stream_seq> gone) {
   if (consumers_.empty()) return 0;
-  const stream_seq front = stream_.store().index().marks.live;
+  const stream_seq front = stream_.store().marks().live;
   std::size_t told = 0;
   by_filter_.any_of(subject, [&](consumer_core* one) {
     one->on_settled(subject, gone);
@@ -298,7 +300,7 @@ std::size_t consumer_set::on_settled(std::string_view subject, std::span<const s
 void consumer_set::on_emptied() {
   for (auto& [name, consumer] : consumers_) {
     consumer.on_emptied();
-    consumer.on_remove_before(stream_.store().index().marks.live, true, now_);
+    consumer.on_remove_before(stream_.store().marks().live, true, now_);
   }
 }
 
@@ -321,8 +323,7 @@ bool consumer_set::remove_if_unneeded(stream_seq seq) {
   const auto message = stream_.store().read(seq);
   if (!message) return !would_wait(message);
   subject_ = message->subject;
-  if (!by_filter_.is_needed(subject_, seq)) stream_.remove_acked(seq, subject_);
-  return true;
+  return by_filter_.is_needed(subject_, seq) || !stream_.remove_acked(seq, subject_).needs_read;
 }
 
 void consumer_set::sweep() {
@@ -332,14 +333,17 @@ void consumer_set::sweep() {
 }
 
 request_step consumer_set::clean() {
-  const std::uint64_t& steps = stream_.store().index().steps;
-  for (const std::uint64_t end = steps + items_per_step; !unready_.empty() && steps < end;) {
-    consumer_core* consumer = find(unready_.front());
-    if (consumer == nullptr || consumer->cursor().prepare(end - steps)) unready_.pop_front();
+  const storage::stream_store& store = stream_.store();
+  storage::step_result counting{true};
+  for (const std::uint64_t end = store.steps() + items_per_step;
+       !unready_.empty() && counting.is_done && store.steps() < end;) {
+    if (consumer_core* consumer = find(unready_.front()))
+      counting = consumer->cursor().prepare(end - store.steps());
+    if (counting.is_done) unready_.pop_front();
   }
   const request_step step = retain();
-  if (step.what != request_step::outcome::done || unready_.empty()) return step;
-  return {request_step::outcome::again};
+  if (step.what == request_step::outcome::needs_read || unready_.empty()) return step;
+  return request_step::of({false, counting.needs_read});
 }
 
 request_step consumer_set::retain() {
@@ -352,7 +356,7 @@ request_step consumer_set::retain() {
   if (sweep_from_ >= sweep_end_ || stream_.config().retention != retention_policy::interest)
     return {};
   if (consumers_.empty() && offline_.empty()) {
-    stream_.store().remove_before(sweep_end_);
+    stream_.store().remove_before(sweep_end_).value();
     stream_.note_removals();
   }
   by_filter_.any_of({}, [this](const consumer_core* takes_all) {

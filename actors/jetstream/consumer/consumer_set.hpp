@@ -132,9 +132,9 @@ public:
   /// Without a status: they go on elsewhere.
   void drop_requests();
 
-  /// One step towards an exact info; true once the consumer is ready, and counts no message before
-  /// `front` that is gone.
-  bool make_exact(consumer_core& consumer, stream_seq front);
+  /// Takes one step towards an exact info. It is done once the consumer is ready, and counts no
+  /// message before `front` that is gone.
+  storage::step_result make_exact(consumer_core& consumer, stream_seq front);
   void delay_answer(consumer_core* created) { listener_.on_answer_delayed(created); }
 
   /// Removals are no terminations while this is set.

@@ -237,7 +237,7 @@ key_order::progress key_order::read_on(lane& in, std::int64_t& budget) {
          && in.read_cost < most_read_cost * std::ssize(lanes_)) {
     in.search = read_end_;
     if (budget <= 0) return budget_is_spent;
-    const stream_seq seq = host_.store.index().next_live(read_end_);
+    const stream_seq seq = host_.store.next_live(read_end_);
     if (seq >= end) {
       in.search = read_end_ = end;
       break;
@@ -269,9 +269,9 @@ key_order::progress key_order::ask_index(lane& in, std::int64_t& budget) {
         std::make_unique<finder>(finder{storage::subject_filters(filters_of_key(in.key, tokens_)),
                                         storage::match_search(matches_ahead_of_a_key)});
   while (in.search < end) {
-    const std::uint64_t steps = store.index().steps;
+    const std::uint64_t steps = store.steps();
     const auto next = in.find->matches.next(store, in.find->filters, in.search, items_per_step);
-    budget -= static_cast<std::int64_t>(store.index().steps - steps + 1) * cost_of_search_step;
+    budget -= static_cast<std::int64_t>(store.steps() - steps + 1) * cost_of_search_step;
     in.search = next.what == found::none ? end : std::clamp(next.sequence, in.search, end);
     if (in.search == end) break;
     if (next.what == found::needs_read) return read_first(in.search);
@@ -366,8 +366,8 @@ key_order::progress key_order::learn_keys(std::int64_t& budget) {
 
 key_order::progress key_order::scan_one(std::int64_t& budget) {
   if ((budget -= cost_of_search_step) <= 0) return budget_is_spent;
-  const stream_seq seq = host_.store.index().next_live(scan_);
-  if (seq >= std::min(scan_end_, host_.store.index().marks.next)) {
+  const stream_seq seq = host_.store.next_live(scan_);
+  if (seq >= std::min(scan_end_, host_.store.marks().next)) {
     scan_ = scan_end_;
     return std::nullopt;
   }

@@ -19,7 +19,7 @@ message_cursor::message_cursor(const storage::stream_store& store, storage::subj
     : store_(&store), filters_(std::move(filters)) {}
 
 void message_cursor::seek(stream_seq from, bool last_per_subject) {
-  const storage::stream_marks& marks = store_->index().marks;
+  const storage::stream_marks& marks = store_->marks();
   on_emptied();
   matches_ = storage::match_search{};
   ahead_ = {};
@@ -28,21 +28,25 @@ void message_cursor::seek(stream_seq from, bool last_per_subject) {
   listed_before_ = marks.next;
   if (last_per_subject) listing_.emplace();
   else count_.emplace(search_);
-  prepare(steps_of_seek);
+  static_cast<void>(prepare(steps_of_seek)); // the next step meets a miss again
 }
 
-bool message_cursor::prepare(std::size_t at_most) {
-  if (count_ && count_->advance(store_->index(), filters_, at_most)) {
+storage::step_result message_cursor::prepare(std::size_t at_most) {
+  if (count_) {
+    const storage::step_result step = store_->advance(*count_, filters_, at_most);
+    if (!step.is_done) return step;
     set_counted(count_->messages());
     search_ = count_->first();
     count_.reset();
   }
+  if (!listing_) return {true};
   // A subject that has got a message meanwhile needs no older one.
   const auto list = [this](std::string_view, stream_seq last) {
     if (last >= position_ && last < listed_before_) listed_.insert(last);
   };
-  if (listing_ && listing_->advance(store_->index(), filters_, at_most, list)) listing_.reset();
-  return is_ready();
+  const storage::step_result step = store_->advance(*listing_, filters_, at_most, list);
+  if (step.is_done) listing_.reset();
+  return step;
 }
 
 void message_cursor::set_counted(std::uint64_t count) {
@@ -53,31 +57,33 @@ void message_cursor::set_counted(std::uint64_t count) {
 }
 
 bool message_cursor::may_count_removed() const {
-  const storage::message_index& index = store_->index();
-  if (!index.is_unsettled()) return false;
-  if (!listed_.empty() && listed_.first() < index.marks.live) return true;
+  if (!store_->is_unsettled()) return false;
+  if (!listed_.empty() && listed_.first() < store_->marks().live) return true;
   if (takes_all() || counted() == 0) return false;
-  return search_ < index.marks.live
-         || (!overtaken_.empty() && end_of(overtaken_.back()) > index.settled_before());
+  return search_ < store_->marks().live
+         || (!overtaken_.empty() && end_of(overtaken_.back()) > store_->settled_before());
 }
 
 void message_cursor::follow_front() {
-  const storage::message_index& index = store_->index();
-  const stream_seq front = index.marks.live;
+  const stream_seq front = store_->marks().live;
   listed_.erase_before(front);
   if (search_ < front) {
-    if (takes_all()) set_counted(index.messages());
-    else if (index.is_unsettled()) overtaken_.push_back({search_, front - search_});
+    if (takes_all()) set_counted(store_->messages());
+    else if (store_->is_unsettled()) overtaken_.push_back({search_, front - search_});
     search_ = front;
     search_is_match_ = false;
   }
-  if (!overtaken_.empty() && end_of(overtaken_.front()) <= index.settled_before())
+  if (!overtaken_.empty() && end_of(overtaken_.front()) <= store_->settled_before())
     std::erase_if(overtaken_,
-                  [&](const auto& range) { return end_of(range) <= index.settled_before(); });
+                  [&](const auto& range) { return end_of(range) <= store_->settled_before(); });
 }
 
 storage::search_result message_cursor::peek() {
-  if (!is_ready() && !prepare(items_per_step)) return {search_outcome::more, search_};
+  if (!is_ready()) {
+    const storage::step_result step = prepare(items_per_step);
+    if (step.needs_read) return {search_outcome::needs_read, *step.needs_read};
+    if (!step.is_done) return {search_outcome::more, search_};
+  }
   follow_front();
   for (; !listed_.empty(); listed_.erase(listed_.first()))
     if (store_->contains(listed_.first())) return {search_outcome::found, listed_.first()};
@@ -88,7 +94,7 @@ storage::search_result message_cursor::peek() {
             : matches_.next(*store_, filters_, std::max(search_, ahead_), items_per_step);
     if (next.what == search_outcome::none) {
       set_counted(0);
-      position_ = search_ = std::max(search_, store_->index().marks.next);
+      position_ = search_ = std::max(search_, store_->marks().next);
       return next;
     }
     search_ = next.sequence;
@@ -103,7 +109,7 @@ storage::search_result message_cursor::look_ahead() {
   const storage::search_result next =
       matches_.next(*store_, filters_, std::max(search_ + 1, ahead_), items_per_step);
   if (next.what == search_outcome::none) {
-    ahead_ = store_->index().marks.next;
+    ahead_ = store_->marks().next;
     overtaken_.clear();
     set_counted(1);
   } else {
@@ -150,7 +156,7 @@ void message_cursor::on_settled(std::string_view subject, std::span<const stream
       count_->on_remove(seq, subject);
     return;
   }
-  listed_.erase_before(store_->index().marks.live);
+  listed_.erase_before(store_->marks().live);
   const auto from = [gone](stream_seq seq) {
     return static_cast<std::uint64_t>(gone.end() - std::ranges::lower_bound(gone, seq));
   };

@@ -36,8 +36,8 @@ public:
   /// those that the stream has now. With many subjects, prepare() or peek() do the rest.
   void seek(stream_seq from, bool last_per_subject);
   bool is_ready() const { return !count_ && !listing_; }
-  /// About so many steps; true once it is ready.
-  bool prepare(std::size_t at_most);
+  /// Takes about so many steps towards is_ready().
+  storage::step_result prepare(std::size_t at_most);
 
   /// At least one.
   const std::vector<std::string>& filters() const { return filters_.texts(); }
@@ -47,7 +47,7 @@ public:
   stream_seq position() const { return position_; }
   /// Never too low; exact if it is ready and does not count removed messages.
   std::uint64_t remaining() const {
-    const std::uint64_t all = store_->index().messages();
+    const std::uint64_t all = store_->messages();
     return is_ready() ? std::min(all, listed_.size() + counted()) : all;
   }
   bool may_count_removed() const;

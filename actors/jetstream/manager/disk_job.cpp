@@ -187,6 +187,7 @@ result<stream_place> place_of(const node_storage& node, const storage::stream_me
   out.store.key = meta.key;
   out.store.segment_bytes = node.setup.segment_bytes;
   out.store.recent_bytes = node.setup.recent_bytes;
+  out.store.withholds_page = node.setup.withholds_page;
   out.store.first = stream_seq{std::max<std::uint64_t>(config.first_seq, 1)};
   if (meta.id != 0) {
     if (out.store.segment_bytes == 0) out.store.segment_bytes = node.setup.file_segment_bytes;

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "storage/disk_reserve.hpp"
@@ -20,6 +21,7 @@ struct storage_setup {
   std::uint64_t journal_bytes = storage::journal::usual_file_bytes;
   std::uint64_t spare_step_bytes = storage::disk_reserve::usual_step_bytes;
   std::uint64_t log_part_bytes = 0; // of the replicas' log; 0: by `max_file` and the volume
+  std::function<bool()> withholds_page{}; // see store_options
 };
 
 } // namespace troupe::jetstream

@@ -9,6 +9,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "protocol/invariant.hpp"
 #include "protocol/jetstream/publish_headers.hpp"
 #include "storage/consumer/consumer_file.hpp"
 #include "storage/replica/mending.hpp"
@@ -99,7 +100,7 @@ result<void> group_files::accept_losses(const storage::checkpoint_record& checkp
               store_->files().directory);
   if (const stream_seq own = store_->totals().last; own < promised.last()) {
     if (on_lost_) on_lost_({own + 1, promised.last() - own});
-    store_->skip(promised.last() - own, store_->index().marks.last_time);
+    store_->skip(promised.last() - own, store_->marks().last_time);
   }
   // The entries' changes would not fit damaged consumers, so these stay as they are.
   if (hole_ >= storage::hole_kind::consumers
@@ -123,8 +124,11 @@ result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group)
     const auto entries = read_entries_here(log, group, done + 1);
     if (!entries) return entries.error();
     for (const raft::log_entry& entry : *entries) {
-      if (entry.kind == raft::entry_kind::command && entry.body)
-        if (auto ok = replica.apply(entry.at, *entry.body, false, listener); !ok) return ok;
+      if (entry.kind == raft::entry_kind::command && entry.body) {
+        const auto missing = replica.apply(entry.at, *entry.body, false, listener);
+        if (!missing) return missing.error();
+        invariant(!*missing); // this store is not paged
+      }
       done = entry.at.index;
     }
     if (auto ok = write(); !ok) return ok;

@@ -35,20 +35,19 @@ std::size_t gets_at_once(const foreign_state& of, std::size_t largest) {
 }
 
 result<void>
-stream_copy::read_back(stream_seq sequence, storage::wait_mode mode,
+stream_copy::read_back(stream_seq sequence,
                        const std::function<void(const storage::message_view&)>& visit) const {
-  const auto where = store_.place_of(sequence);
+  auto where = store_.place_of(sequence);
+  if (!where && where.error().code == errc::unavailable) where = store_.place_later(sequence)();
   if (!where) return where.error();
   std::string buffer;
-  const auto message = where->read(buffer, mode);
+  const auto message = where->read(buffer, storage::wait_mode::may_wait);
   if (!message) return message.error();
   visit(*message);
   return {};
 }
 
-result<void> stream_copy::load(stream_seq sequence) const {
-  return read_back(sequence, storage::wait_mode::prefetch, [](const storage::message_view&) {});
-}
+result<void> stream_copy::load(stream_seq sequence) const { return store_.prefetch(sequence)(); }
 
 result<void> stream_copy::remove(std::uint64_t sequence) {
   for (;;) {
@@ -106,8 +105,7 @@ result<void> stream_copy::compare(const storage::message_digest& snapshot) {
     step_bytes += m.headers.size() + m.body.size();
   };
   for (auto at = next_match(any_tail, 1); !at || *at != 0; at = next_match(any_tail, *at + 1)) {
-    const result<void> read =
-        at ? read_back(stream_seq{*at}, storage::wait_mode::may_wait, add) : at.error();
+    const result<void> read = at ? read_back(stream_seq{*at}, add) : at.error();
     if (!read) return unequal_copy(read.error().context);
     if (step_bytes < window_bytes && ours.messages % copy_search_steps != 0) continue;
     step_bytes = 0;
@@ -121,7 +119,7 @@ result<void> stream_copy::compare(const storage::message_digest& snapshot) {
 result<void> stream_copy::compare_one(const foreign_message& m) const {
   bool is_equal = false;
   const auto read =
-      read_back(stream_seq{m.sequence}, storage::wait_mode::may_wait, [&](const auto& ours) {
+      read_back(stream_seq{m.sequence}, [&](const auto& ours) {
         is_equal = ours.time == m.time && ours.subject == m.subject && ours.headers == m.headers
                    && ours.body == m.body;
       });
@@ -180,7 +178,7 @@ result<void> stream_copy::apply_subject_limit(const std::vector<std::string>& su
   std::vector<std::uint64_t> suspects;
   const std::set<std::string_view> each(subjects.begin(), subjects.end());
   for (const std::string_view subject : each) {
-    const auto state = store_.subject(subject);
+    const auto state = store_.subject(subject).value(); // with this limit it is not paged
     std::uint64_t at = 0;
     for (auto left = state ? static_cast<std::int64_t>(state->messages) : 0;
          left > rules_.max_msgs_per_subject && suspects.size() < most_gets_at_once; --left) {
@@ -195,12 +193,14 @@ result<void> stream_copy::apply_subject_limit(const std::vector<std::string>& su
 
 result<void> stream_copy::remove_listed(const foreign_state& state) {
   const std::uint64_t first = std::min(state.first, last() + 1);
-  if (first > value(store_.totals().first)) store_.remove_before(stream_seq{first});
+  const auto cut_front = [&] { return store_.remove_before(stream_seq{first}).needs_read; };
+  if (auto ok = store_.wait_for_reads(cut_front); !ok) return ok;
   for (const std::uint64_t sequence : state.deleted)
     if (store_.contains(stream_seq{sequence}))
       if (auto ok = remove(sequence); !ok) return ok;
-  while (store_.settle(copy_search_steps)) {
-  }
+  while (store_.is_unsettled())
+    if (const auto missing = store_.settle(copy_search_steps).needs_read)
+      if (auto ok = load(*missing); !ok) return ok;
   return {};
 }
 

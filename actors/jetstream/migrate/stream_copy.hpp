@@ -73,7 +73,7 @@ private:
   result<void> remove_listed(const foreign_state& state);
   result<void> remove_surplus();
   /// The views live during the call of `visit`.
-  result<void> read_back(stream_seq sequence, storage::wait_mode mode,
+  result<void> read_back(stream_seq sequence,
                          const std::function<void(const storage::message_view&)>& visit) const;
   result<void> load(stream_seq sequence) const;
   /// 0: there is none.

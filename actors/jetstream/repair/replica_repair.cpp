@@ -82,7 +82,7 @@ void replica_repair::on_difference(const std::string& text) {
 }
 
 void replica_repair::look_at_reads() {
-  const std::vector<std::uint64_t>& suspects = s_.core.store().index().suspects;
+  const std::vector<std::uint64_t>& suspects = s_.core.store().suspects();
   if (suspects.empty()) return;
   begin(hole_kind::messages);
   order_->suspects.insert(order_->suspects.end(), suspects.begin(), suspects.end());
@@ -266,11 +266,12 @@ void replica_repair::sweep(replica_follower& follower, storage::replica_files& f
   const auto request = sweep_->take_request(others, now());
   if (!sweep_->is_done(others)) return ask(request, sweep_->next_due());
   if (!follower.is_consistent() || member_.applied() == raft::log_position{}) return;
+  if (const auto missing = follower.end_hole(std::max(anticipated_, member_.last().index)))
+    return await_read(*missing);
   if (hole_ != hole_kind::messages)
     log::error("{}: no replica is whole, so the stream goes on from this one. Consumers may repeat "
                "messages or be missing; check them",
                label_of(s_.setup));
-  follower.end_hole(std::max(anticipated_, member_.last().index));
   sweep_.reset();
 }
 
@@ -288,13 +289,15 @@ bool replica_repair::apply_removals(storage::replica_files& files) {
   s_.core.note_removals();
   if (step->what == outcome::none) removals_.clear();
   if (step->what == outcome::more) s_.turns.next_turn();
-  if (step->what == outcome::needs_read) {
-    is_working_ = true;
-    s_.turns.read_elsewhere(s_.core.store(), step->sequence, [this, opening = opening_] {
-      is_working_ = is_working_ && opening != opening_;
-    });
-  }
+  if (step->what == outcome::needs_read) await_read(step->sequence);
   return removals_.empty();
+}
+
+void replica_repair::await_read(stream_seq missing) {
+  is_working_ = true;
+  s_.turns.read_elsewhere(s_.core.store(), missing, [this, opening = opening_] {
+    is_working_ = is_working_ && opening != opening_;
+  });
 }
 
 void replica_repair::close(const replica_follower& follower) {

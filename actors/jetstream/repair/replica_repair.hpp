@@ -64,6 +64,7 @@ private:
   void end_sweep();
   void sweep(replica_follower& follower, storage::replica_files& files);
   bool apply_removals(storage::replica_files& files);
+  void await_read(stream_seq missing);
   void close(const replica_follower& follower);
   void scrub(bool is_serving);
   void ask(const std::optional<addressed_request>& request, nanos again_at);

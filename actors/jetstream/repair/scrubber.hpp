@@ -28,7 +28,7 @@ public:
   nanos next_due(const storage::stream_store& store) const {
     if (!is_checking_ && round_end_ != 0) return checked_at_;
     if (is_checking_ || interval_ <= nanos{}) return nanos::max();
-    nanos pause = interval_ / std::ssize(store.index().segments);
+    nanos pause = interval_ / std::ssize(store.segments());
     if (last_ == 0) pause = pause / 1024 * static_cast<int>(random_ >> 54);
     return checked_at_ + (hurried_ > 0 ? shortest_pause : std::max(pause, shortest_pause));
   }
@@ -40,7 +40,7 @@ public:
       checked_at_ += now - next_due(store) + shortest_pause;
       return nullptr;
     }
-    const auto& all = store.index().segments;
+    const auto& all = store.segments();
     const auto behind = std::ranges::upper_bound(all, last_, {}, &storage::segment::number);
     const auto place = last_ == 0 ? random_ : static_cast<std::uint64_t>(behind - all.begin());
     const auto& in = all[place % all.size()];
@@ -60,11 +60,11 @@ public:
   }
 
   /// Damage seldom comes alone: the next round takes no more pauses than it has to.
-  void hurry(const storage::stream_store& store) { hurried_ = store.index().segments.size(); }
+  void hurry(const storage::stream_store& store) { hurried_ = store.segments().size(); }
   /// Checks all present segments without a pause, also if it is switched off.
   void begin_round(const storage::stream_store& store) {
     last_ = UINT64_MAX; // the first one follows
-    round_end_ = store.index().segments.back()->number;
+    round_end_ = store.segments().back()->number;
     before_ = {last_, round_end_};
   }
   bool is_in_round() const { return round_end_ != 0 || is_checking_; }

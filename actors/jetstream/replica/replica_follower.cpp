@@ -62,13 +62,24 @@ result<void> replica_follower::advance(raft::log_index republished) {
       member.needs_transfer() || (hole_ >= storage::hole_kind::consumers && !member.is_leader());
   if (!copies) transfer_.reset();
   if (auto ok = copies ? receive() : apply_entries(republished); !ok) return ok;
-  const std::int64_t now = read_clock(p_.core.clock(), p_.turns.home());
-  p_.alarm.not_after(p_.core.tidy(now), now);
+  tidy();
   return {};
 }
 
+void replica_follower::tidy() {
+  const std::int64_t now = read_clock(p_.core.clock(), p_.turns.home());
+  if (*is_reading_to_tidy_) return;
+  if (const auto missing = p_.core.tidy(now)) await_read(*missing, is_reading_to_tidy_);
+  else p_.alarm.not_after(p_.core.tidy_due(), now);
+}
+
+void replica_follower::await_read(stream_seq missing, const std::shared_ptr<bool>& flag) {
+  *flag = true;
+  p_.turns.read_elsewhere(p_.core.store(), missing, [flag] { *flag = false; });
+}
+
 result<void> replica_follower::apply_entries(raft::log_index republished) {
-  for (std::size_t bytes = 0; !is_behind_disk();) {
+  for (std::size_t bytes = 0; !is_behind_disk() && !*is_reading_;) {
     if (bytes >= applied_bytes_per_turn) {
       p_.turns.next_turn();
       break;
@@ -81,11 +92,15 @@ result<void> replica_follower::apply_entries(raft::log_index republished) {
       listener_.before_message = [this](const storage::message_view& m) {
         p_.core.republish_followed(m, republishes_);
       };
-    const result<void> ok = p_.files.apply(entry->at, body, compares, listener_);
+    const auto missing = p_.files.apply(entry->at, body, compares, listener_);
     listener_.before_message = nullptr;
-    if (!ok)
-      return error{ok.error().code, "entry " + std::to_string(value(entry->at.index))
-                                        + " cannot be applied: " + ok.error().context};
+    if (!missing)
+      return error{missing.error().code, "entry " + std::to_string(value(entry->at.index))
+                                             + " cannot be applied: " + missing.error().context};
+    if (*missing) {
+      await_read(**missing, is_reading_);
+      break;
+    }
     bytes += body.size() + applied_bytes_of_entry;
     on_entry(body.size());
     p_.member.pop_command();
@@ -169,9 +184,7 @@ result<void> replica_follower::apply_transfer() {
   } else if (step->what == outcome::more) {
     p_.turns.next_turn();
   } else if (step->what == outcome::needs_read) {
-    *is_reading_ = true;
-    p_.turns.read_elsewhere(p_.core.store(), step->sequence,
-                            [flag = is_reading_] { *flag = false; });
+    await_read(step->sequence, is_reading_);
   } else {
     if (const auto request = transfer_->take_request(p_.core.store(), p_.turns.home().now()))
       p_.member.send_note(transfer_->leader(), encode_note(*request, p_.member.level()));
@@ -180,12 +193,13 @@ result<void> replica_follower::apply_transfer() {
   return {};
 }
 
-void replica_follower::end_hole(raft::log_index anticipated) {
-  p_.files.declare_whole(p_.member.applied());
+std::optional<stream_seq> replica_follower::end_hole(raft::log_index anticipated) {
+  if (const auto missing = p_.files.declare_whole(p_.member.applied())) return missing;
   compares_after_ = std::max(compares_after_, anticipated);
   hole_ = storage::hole_kind::none;
   owes_checkpoint_ = true;
   p_.commits.sync();
+  return std::nullopt;
 }
 
 // Writing.

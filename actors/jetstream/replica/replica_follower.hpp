@@ -61,7 +61,8 @@ public:
            && transfer_->has_head();
   }
   /// While it `is_consistent`. The repair may have anticipated the entries up to that one.
-  void end_hole(raft::log_index anticipated);
+  /// Returns the store's miss.
+  [[nodiscard]] std::optional<stream_seq> end_hole(raft::log_index anticipated);
   bool owes_checkpoint() const { return owes_checkpoint_; }
   bool has_copied() const { return has_copied_; }
 
@@ -71,6 +72,9 @@ private:
   result<void> apply_transfer();
   result<storage::search_result> advance_transfer();
   bool is_behind_disk() const;
+  void tidy();
+  /// Sets the flag until another thread has fetched what the store has missed.
+  void await_read(stream_seq missing, const std::shared_ptr<bool>& flag);
 
   follower_parts p_;
   storage::apply_listener listener_;
@@ -85,7 +89,8 @@ private:
   storage::hole_kind hole_;
   bool has_erasure_ = false, owes_checkpoint_ = false, has_copied_ = false;
   bool is_blocked_ = false;
-  std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false);
+  std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false); // for an entry or a transfer
+  std::shared_ptr<bool> is_reading_to_tidy_ = std::make_shared<bool>(false);
 };
 
 /// The later of the two.

@@ -107,7 +107,7 @@ void replica_leader::work() {
     tell_pulls();
   }
   // A consumer may have passed over the damaged message; that must not be committed.
-  if (!s_.core.store().index().suspects.empty()) return;
+  if (!s_.core.store().suspects().empty()) return;
   s_.bus.flush_notices();
   seal();
   s_.alarm.not_after(log_.next_due());

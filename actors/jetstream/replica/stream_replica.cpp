@@ -107,6 +107,11 @@ void stream_replica::on_failure(bool lacks_space) {
 }
 
 bool stream_replica::give_up_files() {
+  if (leader_ && leader_->still_leads() && s_.core.awaits_resident_store()) {
+    // It stages nothing more, so its entries are soon committed and answered.
+    if (!leader_->is_clean() || leader_->is_draining()) return false;
+    relay_.begin([this] { s_.service.close(); });
+  }
   begin_recall();
   drop_files();
   return true;

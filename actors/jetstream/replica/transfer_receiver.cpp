@@ -90,7 +90,9 @@ result<storage::search_result> transfer_receiver::advance(storage::replica_files
     if (next_ <= head_->last) ask_at_ = nanos::min();
   }
   if (!head_ || next_ <= head_->last || is_installed_) return storage::search_result{};
-  if (auto ok = files.install(head_->at, head_->snapshot); !ok) return ok.error();
+  const auto missing = files.install(head_->at, head_->snapshot);
+  if (!missing) return missing.error();
+  if (*missing) return storage::search_result{outcome::needs_read, **missing};
   for (const known_id& one : head_->ids)
     listener.on_id(one.id, one.seq, one.time);
   is_installed_ = true;

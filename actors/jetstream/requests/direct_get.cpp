@@ -92,18 +92,19 @@ struct direct_get_step {
                             static_cast<std::size_t>(std::max<std::int64_t>(what.batch, 1)));
     }
     if (batch.count) {
-      if (!batch.count->advance(store.index(), batch.matches->filters(), items_per_step))
-        return {request_step::outcome::again};
+      const storage::step_result step =
+          store.advance(*batch.count, batch.matches->filters(), items_per_step);
+      if (!step.is_done) return request_step::of(step);
       batch.pending = batch.count->messages();
       batch.next = batch.count->first();
       batch.count.reset();
     }
     while (what.batch > 0 && batch.pending > 0 && !is_full(batch)) {
       if (!budget) return {request_step::outcome::again};
-      const std::uint64_t steps = store.index().steps;
+      const std::uint64_t steps = store.steps();
       const answer<stream_seq> next = batch.matches->step(store, batch.next);
       if (!next.value) return request_step::after(next);
-      budget.spend(static_cast<std::size_t>(store.index().steps - steps));
+      budget.spend(static_cast<std::size_t>(store.steps() - steps));
       if (*next.value == stream_seq{}) batch.pending = 0;
       else if (const auto stop = send(batch.next, &batch)) return *stop;
       ++batch.next;

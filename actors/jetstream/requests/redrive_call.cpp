@@ -30,25 +30,29 @@ std::vector<const consumer_core*> bystanders_of(std::vector<const consumer_core*
 }
 
 /// The newest message that `max_msgs` or `max_bytes` would remove for such growth, or 0.
-stream_seq last_pushed_out(const stream_config& config, const storage::stream_store& store,
-                           bool adds_message, std::uint64_t size) {
+storage::attempt<stream_seq> last_pushed_out(const stream_config& config,
+                                             const storage::stream_store& store, bool adds_message,
+                                             std::uint64_t size) {
   const storage::store_state all = store.totals();
   stream_seq last{};
   if (adds_message && config.max_msgs > 0 && std::cmp_greater_equal(all.messages, config.max_msgs))
     last = all.first;
-  if (config.max_bytes <= 0) return last;
+  if (config.max_bytes <= 0) return {last};
   const auto most = static_cast<std::uint64_t>(config.max_bytes);
   std::uint64_t room = most - std::min(most, all.bytes);
-  for (stream_seq at = all.first; room < size && at <= all.last;
-       at = store.index().next_live(at + 1)) {
-    room += store.size_of(at);
+  for (stream_seq at = all.first; room < size && at <= all.last; at = store.next_live(at + 1)) {
+    const storage::attempt<std::uint64_t> freed = store.size_of(at);
+    if (freed.needs_read) return {{}, freed.needs_read};
+    room += freed.known;
     last = at;
   }
-  return last;
+  return {last};
 }
 
 struct redrive_call {
   using outcome = answer<redrive_response>;
+  /// The value is empty if the job passes. Without a value nothing has changed.
+  using refusal = answer<std::string>;
 
   stream_core& core;
   consumer_set& consumers;
@@ -98,8 +102,12 @@ struct redrive_call {
             .why = make_api_error(api_errc::stream_general_error, unreadable_text(place.sequence))};
       }
       const bool is_there = m && m->time == place.time;
+      if (is_there && asked.removes
+          && core.remove_acked(place.sequence, std::string(m->subject)).needs_read) {
+        if (!out.found.empty()) break;
+        return {.needs_read = place.sequence};
+      }
       out.found.push_back(is_there ? 1 : 0);
-      if (is_there && asked.removes) core.remove_acked(place.sequence, std::string(m->subject));
     }
     if (asked.removes) {
       ++consumers.moves().redrive_removals;
@@ -116,7 +124,10 @@ struct redrive_call {
     for (const redriven_job& job : asked.jobs) {
       if (!budget || out.epoch != asked.epoch) break;
       budget.spend(1 + (job.headers.size() + job.body.size()) / 1024);
-      out.refusals.push_back(store_job(job, asked.is_forced));
+      refusal said = store_job(job, asked.is_forced);
+      if (!said.value && out.refusals.empty()) return {.needs_read = said.needs_read};
+      if (!said.value) break;
+      out.refusals.push_back(std::move(*said.value));
     }
     return {std::move(out)};
   }
@@ -128,30 +139,31 @@ struct redrive_call {
   }
 
   /// A redrive outruns the workers. A limit that discards old messages would then remove jobs whose
-  /// letters are deleted already. Returns the refusal.
-  std::string check_room(const incoming_message& m, const std::vector<job_death>& deaths,
-                         const std::vector<const consumer_core*>& takers, bool is_forced) {
+  /// letters are deleted already.
+  refusal check_room(const incoming_message& m, const std::vector<job_death>& deaths,
+                     const std::vector<const consumer_core*>& takers, bool is_forced) {
     const stream_config& config = core.config();
     const storage::stream_store& store = core.store();
     std::uint64_t size = store.size_of(m.subject.size(), m.headers.size(), m.body.size());
     if (config.max_bytes > 0 && std::cmp_greater(size, config.max_bytes))
-      return "it is larger than the stream's max_bytes";
+      return {"it is larger than the stream's max_bytes"};
     const auto would_drop = [](const std::string& who) {
       return "the stream is full, and would drop a job that " + who
              + " yet to finish: repeat the command later, or raise the stream's limits";
     };
     storage::subject_state there;
-    if (config.max_msgs_per_subject > 0) there = store.subject(m.subject).value_or(there);
+    if (config.max_msgs_per_subject > 0) there = store.subject(m.subject).value().value_or(there);
     const bool replaces =
         there.messages > 0 && std::cmp_greater_equal(there.messages, config.max_msgs_per_subject);
-    if (replaces) size -= std::min(size, store.size_of(there.first));
-    const stream_seq last = last_pushed_out(config, store, !replaces, size);
-    if (!replaces && last == stream_seq{}) return {};
-    if (config.retention != retention_policy::limits) return would_drop("its consumers have");
+    if (replaces) size -= std::min(size, store.size_of(there.first).value());
+    const auto [last, missing] = last_pushed_out(config, store, !replaces, size);
+    if (missing) return {.needs_read = missing};
+    if (!replaces && last == stream_seq{}) return {""};
+    if (config.retention != retention_policy::limits) return {would_drop("its consumers have")};
     for (const consumer_core* one : takers)
       if (replaces && works_off_jobs(one->config()) && one->needs(there.first, m.subject))
-        return would_drop("consumer " + go_quote(one->name()) + " has");
-    if (last == stream_seq{}) return {};
+        return {would_drop("consumer " + go_quote(one->name()) + " has")};
+    if (last == stream_seq{}) return {""};
     std::vector<const consumer_core*> receivers; // beside those where it has died
     if (bystanders_of(takers, deaths).empty()) receivers = takers;
     std::ranges::sort(receivers);
@@ -161,40 +173,45 @@ struct redrive_call {
           std::ranges::count(deaths, name, &job_death::consumer) > 0
           || (works_off_jobs(one.config()) && std::ranges::binary_search(receivers, &one));
       if (!is_own && (is_forced || !works_off_jobs(one.config()))) continue;
-      const stream_seq oldest = consumers.find(name)->oldest_message();
-      if (oldest != stream_seq{} && oldest <= last)
-        return would_drop("consumer " + go_quote(name) + " has")
-               + (is_own ? "" : ". If nobody reads that consumer, use --origin with --force");
+      using found = storage::search_result::outcome;
+      const storage::search_result oldest = consumers.find(name)->oldest_message();
+      if (oldest.what == found::needs_read) return {.needs_read = oldest.sequence};
+      if (oldest.what == found::more) return {};
+      if (oldest.what == found::found && oldest.sequence <= last)
+        return {would_drop("consumer " + go_quote(name) + " has")
+                + (is_own ? "" : ". If nobody reads that consumer, use --origin with --force")};
     }
-    return {};
+    return {""};
   }
 
-  /// Returns the refusal.
-  std::string store_job(const redriven_job& job, bool is_forced) {
+  refusal store_job(const redriven_job& job, bool is_forced) {
     std::vector<job_death> deaths = job.deaths;
     std::erase_if(deaths,
                   [&](const auto& one) { return consumers.receipts().contains(one.letter); });
-    if (deaths.empty()) return {};
+    if (deaths.empty()) return {""};
     if (std::string why = redrive_obstacle(core.config(), job.subject, is_forced); !why.empty())
-      return why;
+      return {why};
     const std::vector<const consumer_core*> takers = consumers.takers_of(job.subject);
     budget.spend(takers.size() * deaths.size() / takers_per_item);
     const std::vector<const consumer_core*> bystanders = bystanders_of(takers, deaths);
     job_exclusions& exclusions = consumers.exclusions();
     if (exclusions.total() + bystanders.size() > job_exclusions::most)
-      return "consumer " + go_quote(exclusions.slowest())
-             + " has yet to pass too many redriven jobs of others: let it read on, or delete it";
+      return {"consumer " + go_quote(exclusions.slowest())
+              + " has yet to pass too many redriven jobs of others: let it read on, or delete it"};
     incoming_message m{message_origin::redrive, job.subject, job.headers, job.body};
-    if (const objection found = core.check(m, nullptr, now))
-      return found->why ? found->why->description : "the stream cannot check it";
-    if (!m.is_wanted) return "no consumer takes its subject, so the stream would drop it";
-    if (std::string why = check_room(m, deaths, takers, is_forced); !why.empty()) return why;
+    if (const objection found = core.check(m, nullptr, now)) {
+      if (found->what == publish_result::outcome::needs_read && found->seq != stream_seq{})
+        return {.needs_read = found->seq};
+      return {found->why ? found->why->description : "the stream cannot check it"};
+    }
+    if (!m.is_wanted) return {"no consumer takes its subject, so the stream would drop it"};
+    if (refusal said = check_room(m, deaths, takers, is_forced); said.value != "") return said;
     const stream_seq seq = core.append(m, now, republished).seq;
     consumers.moves().last_redriven = seq;
     consumers.receipts().add(seq, deaths);
     for (const consumer_core* one : bystanders)
       if (seq >= one->cursor().position()) exclusions.add(one->name(), one->created(), seq);
-    return {};
+    return {""};
   }
 };
 

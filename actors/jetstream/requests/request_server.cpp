@@ -160,19 +160,18 @@ bool request_server::is_held_up(const lane& one) {
 template <class F>
 bool request_server::serve_lane(lane& from, const stream_core& core, std::uint64_t up_to,
                                 F serve_one) {
-  const std::uint64_t& steps = core.store().index().steps;
   serving_ = &from;
   store_ = &core.store();
   for (left_ = request_slice; !from.requests.empty() && from.requests.front().number <= up_to;
        pop(from)) {
     left_ -= &from == &calls_ ? weight_of_api_call : 1;
     if (left_ < 0 || is_held_up(from)) return false;
-    const std::uint64_t before = steps;
+    const std::uint64_t before = store_->steps();
     const request_step step = serve_one();
     if (std::exchange(is_spoiled_, false)) return false;
     if (step.what == request_step::outcome::needs_read) from.missing = step.sequence;
     if (step.what != request_step::outcome::done) return false;
-    left_ -= static_cast<std::int64_t>(steps - before) / steps_per_weight;
+    left_ -= static_cast<std::int64_t>(store_->steps() - before) / steps_per_weight;
     left_ -= std::ssize(from.requests.front().body) / json_per_weight * weight_of_api_call;
   }
   return true;
@@ -250,8 +249,10 @@ request_step request_server::answer_redrive(stream_core& core, consumer_set& con
   const bool stores = std::holds_alternative<store_jobs>(*asked);
   if (stores && commits_->is_log_full())
     return refuse(make_api_error(api_errc::insufficient_resources));
+  const std::uint64_t waits = core.store().page_waits();
   const auto said = serve_redrive(*asked, core, consumers, now, commits_->after_messages());
-  if (said.needs_read && request.reads.is_hopeless(said.needs_read, now))
+  if (said.needs_read
+      && request.reads.is_hopeless(said.needs_read, now, core.store().page_waits() > waits))
     return refuse(
         make_api_error(api_errc::stream_general_error, unreadable_text(*said.needs_read)));
   if (said.why) return refuse(*said.why);
@@ -324,7 +325,7 @@ std::string request_server::step_down(const stream_request& request,
 void request_server::answer(std::string_view headers, std::string_view body,
                             stream_seq depends_on) {
   stream_request& request = serving_->requests.front();
-  is_spoiled_ = setup_.group && !store_->index().suspects.empty();
+  is_spoiled_ = setup_.group && !store_->suspects().empty();
   if (is_spoiled_) return;
   if (serving_ == &calls_) note_response(origins_.front(), body);
   left_ -= std::ssize(body) / (serving_ == &calls_ ? json_per_weight : payload_per_weight);

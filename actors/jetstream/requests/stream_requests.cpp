@@ -34,10 +34,9 @@ void list_sequences(storage::sequence_range range, std::size_t at_most,
 
 constexpr std::size_t max_listed_subject_bytes = 8 << 20, long_info_bytes = 256 << 10;
 
-/// One step; true at the end.
-bool list_subjects(info_progress& progress, const storage::stream_store& store) {
+storage::step_result list_subjects(info_progress& progress, const storage::stream_store& store) {
   const stream_info_request& asked = progress.asked;
-  const auto note = [&](std::string_view subject, const storage::subject_state& of) {
+  const auto note = [&](std::string_view subject, const storage::subject_total& of) {
     if (progress.matches++ < asked.page.offset || progress.listed == subjects_per_page
         || progress.subjects.size() >= max_listed_subject_bytes)
       return;
@@ -45,13 +44,14 @@ bool list_subjects(info_progress& progress, const storage::stream_store& store) 
     append_json_string(progress.subjects += ',', subject);
     (progress.subjects += ':') += std::to_string(of.messages);
   };
-  progress.has_subjects =
-      progress.has_subjects || asked.subjects_filter.empty()
-      || !store.subjects(asked.subjects_filter, progress.next_subject, items_per_step, note);
-  return progress.has_subjects;
+  if (progress.has_subjects || asked.subjects_filter.empty()) return {true};
+  const storage::step_result step =
+      store.subjects(asked.subjects_filter, progress.next_subject, items_per_step, note);
+  progress.has_subjects = step.is_done;
+  return step;
 }
 
-/// The same. A single gap may span any number of sequences.
+/// One step; true at the end. A single gap may span any number of sequences.
 bool list_deleted(info_progress& progress, const storage::stream_store& store) {
   constexpr std::size_t max_listed = 1'000'000, per_step = 8 * items_per_step;
   if (!progress.asked.deleted_details || store.totals().deleted == 0) return true;
@@ -105,8 +105,9 @@ request_step serve_info(stream_request& request, const stream_core& core, const 
     out.answer({}, std::exchange(request.info, nullptr)->response, store.totals().last);
     return done;
   }
-  if (!list_subjects(*request.info, store) || !list_deleted(*request.info, store))
-    return {request_step::outcome::again};
+  if (const storage::step_result step = list_subjects(*request.info, store); !step.is_done)
+    return request_step::of(step);
+  if (!list_deleted(*request.info, store)) return {request_step::outcome::again};
 
   info_progress progress = std::move(*std::exchange(request.info, nullptr));
   api_page page;
@@ -154,6 +155,19 @@ std::optional<api_error> begin_purge(stream_request& request, const stream_core&
   return std::nullopt;
 }
 
+/// Returns the store's miss. Unlike stream_store::purge(), it may go beyond the last sequence.
+std::optional<stream_seq> purge_some(storage::stream_store& store, storage::purge_request& removal,
+                                     std::size_t at_most) {
+  if (removal.before > store.totals().first) {
+    if (removal.filter != any_tail) return store.purge(removal, at_most);
+    const storage::attempt<storage::removed> gone = store.remove_before(removal.before);
+    if (gone.needs_read) return gone.needs_read;
+    removal.total = gone.known;
+  }
+  removal.done = true;
+  return std::nullopt;
+}
+
 request_step serve_purge(stream_request& request, stream_core& core, const stream_facts& facts,
                          answer_sink& out) {
   if (!request.purge)
@@ -167,17 +181,14 @@ request_step serve_purge(stream_request& request, stream_core& core, const strea
     kept.reset();
   }
   if (!removal.done) {
-    removal.done = removal.filter == any_tail || removal.before <= store.totals().first;
-    if (!removal.done)
-      store.purge(removal, removals_per_step(static_cast<std::size_t>(facts.consumers)));
-    else if (removal.before > store.totals().first)
-      removal.total = store.remove_before(removal.before);
+    const std::optional<stream_seq> missing =
+        purge_some(store, removal, removals_per_step(static_cast<std::size_t>(facts.consumers)));
     core.note_removals();
-    if (!removal.done) return {request_step::outcome::again};
+    if (!removal.done) return request_step::of({false, missing});
     front = store.totals().first;
   }
-  store.settle(items_per_step);
-  if (store.index().settled_before() < front) return {request_step::outcome::again};
+  const std::optional<stream_seq> missing = store.settle(items_per_step).needs_read;
+  if (store.settled_before() < front) return request_step::of({false, missing});
   out.answer({}, stream_purge_response(removal.total.messages), store.totals().last);
   return done;
 }
@@ -299,8 +310,10 @@ stream_info make_stream_info(const stream_core& core, const stream_facts& facts,
 
 request_step serve(stream_request& request, stream_core& core, const stream_facts& facts,
                    std::int64_t now, answer_sink& out) {
+  const std::uint64_t waits = core.store().page_waits();
   const request_step step = serve_call(request, core, facts, now, out);
-  if (!request.reads.is_hopeless(step.sequence, now)) return step;
+  if (!request.reads.is_hopeless(step.sequence, now, core.store().page_waits() > waits))
+    return step;
   if (request.call != api_call::direct_get)
     return refuse(request, unreadable_error(step.sequence), out);
   out.answer(header_builder(500, unreadable_text(step.sequence)).finish(), {}, {});

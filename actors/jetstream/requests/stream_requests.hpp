@@ -124,6 +124,11 @@ struct request_step {
     if (unfinished.needs_read) return {outcome::needs_read, *unfinished.needs_read};
     return {outcome::again};
   }
+  /// The step that one of the store amounts to.
+  static request_step of(const storage::step_result& step) {
+    if (step.needs_read) return {outcome::needs_read, *step.needs_read};
+    return {step.is_done ? outcome::done : outcome::again};
+  }
 };
 
 /// Each of them may concern all consumers.

@@ -39,8 +39,10 @@ inline std::string unreadable_text(stream_seq seq) {
 /// Notices a message that stays unreadable although another thread has read it again and again.
 class read_attempts {
 public:
-  /// Call it with the outcome of each attempt.
-  bool is_hopeless(std::optional<stream_seq> missing, std::int64_t now) {
+  /// Call it with the outcome of each attempt. One that has raised the store's page_waits() does
+  /// not count: a search may need any number of pages, and names the same sequence for all.
+  bool is_hopeless(std::optional<stream_seq> missing, std::int64_t now, bool awaits_page) {
+    if (missing && awaits_page) return false;
     const stream_seq seq = missing.value_or(stream_seq{});
     failures_ = seq == last_ && seq != stream_seq{} ? failures_ + 1 : 0;
     if (failures_ == 0) since_ = now;

@@ -1,5 +1,6 @@
 #include "actors/jetstream/stream/message_expiry.hpp"
 
+#include "protocol/invariant.hpp"
 #include "protocol/jetstream/publish_headers.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -62,7 +63,8 @@ std::optional<stream_seq> message_expiry::cut_off_old(std::chrono::nanoseconds m
   const bool needs_read = young.what == search_outcome::needs_read;
   if (needs_read && all.first >= ordered_from_) return young.sequence;
   const stream_seq stays = young.what == search_outcome::none ? all.last + 1 : young.sequence;
-  if (stays > all.first) store.remove_before(stays);
+  if (stays > all.first)
+    if (const auto missing = store.remove_before(stays).needs_read) return missing;
   return needs_read ? std::optional{young.sequence} : std::nullopt;
 }
 
@@ -82,12 +84,17 @@ std::optional<stream_seq> message_expiry::expire_old(std::chrono::nanoseconds ma
       age_due_ = later_by(m->time, max_age);
       break;
     }
-    if (!m && !store.remove(oldest.sequence)) {
-      age_due_ = now + second_ns; // not damaged, but the disk does not give it now
-      break;
+    if (!m) {
+      const auto gone = store.remove(oldest.sequence);
+      if (!gone && gone.error().code == errc::unavailable) return oldest.sequence;
+      if (!gone) {
+        age_due_ = now + second_ns; // not damaged, but the disk does not give it now
+        break;
+      }
+    } else if (read_publish_headers(m->headers).ttl.what != message_ttl::kind::never) {
+      if (const auto missing = remove(*m)) return missing;
     }
     mortal_from_ = oldest.sequence + 1;
-    if (m && read_publish_headers(m->headers).ttl.what != message_ttl::kind::never) remove(*m);
   }
   return std::nullopt;
 }
@@ -101,7 +108,7 @@ std::optional<stream_seq> message_expiry::expire_ttls(storage::stream_store& sto
     budget.spend(m);
     std::ranges::pop_heap(ttls_, std::greater{});
     ttls_.pop_back();
-    if (m) remove(*m);
+    if (m) invariant(!remove(*m)); // a stream with TTLs is not paged
     else if (store.contains(seq) && !store.remove(seq)) add_ttl(store, {seq, now, {}, {}, {}}, 1);
   }
   if (ttls_.empty()) ttls_.shrink_to_fit();

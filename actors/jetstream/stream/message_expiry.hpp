@@ -21,8 +21,9 @@ namespace troupe::jetstream {
 
 class message_expiry {
 public:
-  /// Removes an expired message. The view lives until the next call to the store.
-  using remover = std::function<void(const storage::message_view&)>;
+  /// Removes an expired message, or returns the store's miss. The view lives until the next call to
+  /// the store.
+  using remover = std::function<std::optional<stream_seq>(const storage::message_view&)>;
 
   /// Times do not fall from this message on. Before it they may.
   void set_ordered_from(stream_seq seq) { ordered_from_ = seq; }

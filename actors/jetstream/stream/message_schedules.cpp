@@ -138,7 +138,7 @@ std::optional<stream_seq> message_schedules::fire(const storage::stream_store& s
     const schedule_headers said = read_publish_headers(own_headers).schedule;
     const occurrence next = next_occurrence(said, model->time, now, zones);
     if (next.what == occurrence::state::needs_zone) return stream_seq{};
-    if (const auto source = said.source ? store.subject(*said.source) : std::nullopt) {
+    if (const auto source = said.source ? store.subject(*said.source).value() : std::nullopt) {
       model = store.read(source->last);
       if (would_wait(model)) return source->last;
     }

@@ -33,28 +33,28 @@ answer<stream_seq> next_search::step(const storage::stream_store& store, stream_
   return {from};
 }
 
-bool lasts_range_search::step_to_oldest(const storage::stream_store& store) {
-  oldest_ = std::min(oldest_, store.index().marks.next);
+storage::step_result lasts_range_search::step_to_oldest(const storage::stream_store& store) {
+  oldest_ = std::min(oldest_, store.marks().next);
   const auto note = [this](std::string_view subject, stream_seq last) {
     oldest_ = std::min(oldest_, last);
     if (last <= newest_) return;
     newest_ = last;
     newest_subject_ = subject;
   };
-  return lasts_.advance(store.index(), filters_, step_size_, note);
+  return store.advance(lasts_, filters_, step_size_, note);
 }
 
-bool lasts_range_search::step(const storage::stream_store& store) {
-  if (!step_to_oldest(store)) return false;
-  if (newest_ == stream_seq{} || store.contains(newest_)) return true;
+storage::step_result lasts_range_search::step(const storage::stream_store& store) {
+  if (const storage::step_result walk = step_to_oldest(store); !walk.is_done) return walk;
+  if (newest_ == stream_seq{} || store.contains(newest_)) return {true};
   // It was replaced or removed between the steps.
   const stream_seq successor = store.last_of(newest_subject_).value_or(stream_seq{});
   const bool is_replaced = successor > newest_;
   newest_ = is_replaced ? successor : stream_seq{};
-  if (is_replaced) return true;
+  if (is_replaced) return {true};
   lasts_ = storage::last_search{};
   step_size_ *= 2;
-  return false;
+  return {};
 }
 
 answer<stream_seq> single_search::step(const storage::stream_store& store,
@@ -63,7 +63,8 @@ answer<stream_seq> single_search::step(const storage::stream_store& store,
     if (filter == any_tail || !has_wildcard(filter))
       return {store.last(filter).value_or(stream_seq{})};
     if (!lasts_) lasts_ = std::make_unique<lasts_range_search>(std::vector{filter});
-    if (!lasts_->step(store)) return {};
+    if (const storage::step_result walk = lasts_->step(store); !walk.is_done)
+      return {{}, {}, walk.needs_read};
     return {lasts_->newest()};
   }
   if (at_ == stream_seq{} && what.start_time) {
@@ -84,11 +85,11 @@ answer<bool> last_per_subject_search::step(const storage::stream_store& store,
     filters_.emplace(filters);
     lasts_ = storage::last_search{up_to};
   }
-  const bool is_done =
-      lasts_.advance(store.index(), *filters_, items_per_step,
-                     [this](std::string_view, stream_seq last) { found.push_back(last); });
+  const storage::step_result walk =
+      store.advance(lasts_, *filters_, items_per_step,
+                    [this](std::string_view, stream_seq last) { found.push_back(last); });
   if (found.size() > at_most) return {false};
-  return is_done ? answer<bool>{true} : answer<bool>{};
+  return walk.is_done ? answer<bool>{true} : answer<bool>{{}, {}, walk.needs_read};
 }
 
 void keep_search::move_window(const storage::stream_store& store) {
@@ -119,7 +120,7 @@ answer<stream_seq> keep_search::step(const storage::stream_store& store, std::st
       if (would_wait(m)) return {{}, {}, at_};
       budget.spend(m);
       if (m) budget.spend(storage::extra_steps(m->subject, filter));
-      ++store.index().steps;
+      store.add_steps(1);
       if (m && matches_filter(m->subject, filter)) matches_.push_back(at_);
     }
     ++at_;

@@ -56,10 +56,9 @@ private:
 class lasts_range_search {
 public:
   explicit lasts_range_search(std::vector<std::string> filters) : filters_(std::move(filters)) {}
-  /// True at the end.
-  bool step(const storage::stream_store& store);
+  storage::step_result step(const storage::stream_store& store);
   /// The same if only oldest() is needed.
-  bool step_to_oldest(const storage::stream_store& store);
+  storage::step_result step_to_oldest(const storage::stream_store& store);
 
   /// Not behind a message that has come during the search.
   stream_seq oldest() const { return oldest_; }

@@ -4,6 +4,7 @@
 
 #include "actors/jetstream/stream/due_work.hpp"
 #include "protocol/jetstream/publish_headers.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -44,6 +45,13 @@ void fill_ids(opened_store& opened, visited_ids visited) {
 
 } // namespace
 
+bool may_page(const stream_config& config) {
+  return config.storage == storage_type::file && config.retention == retention_policy::limits
+         && config.max_msgs_per_subject <= 0 && !config.allow_rollup_hdrs && !config.allow_msg_ttl
+         && config.subject_delete_marker_ttl.count() <= 0 && !config.allow_msg_schedules
+         && config.name != mqtt::session_stream && config.name != mqtt::retained_stream;
+}
+
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
                                 std::chrono::nanoseconds window, std::int64_t now,
                                 clock_trust trust, id_form form) {
@@ -59,7 +67,7 @@ result<opened_store> open_store(storage::file_system& files, storage::store_opti
   out.store = std::move(*store);
   if (window.count() > 0) fill_ids(out, std::move(visited));
   std::string buffer;
-  const auto where = out.store->place_of(out.store->totals().last);
+  const auto where = out.store->place_later(out.store->totals().last)();
   const auto last = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();
   if (would_wait(last)) return last.error();
   if (last) out.last_id = read_publish_headers(last->headers).msg_id;

@@ -10,6 +10,7 @@
 #include "actors/jetstream/stream/dedupe_table.hpp"
 #include "actors/reactor/clock_trust.hpp"
 #include "protocol/jetstream/sequence.hpp"
+#include "protocol/jetstream/stream_config.hpp"
 #include "protocol/result.hpp"
 #include "storage/stream_store.hpp"
 
@@ -40,6 +41,10 @@ struct retired_ids {
   dedupe_table table;
   storage::id_ledger ledger;
 };
+
+/// Returns whether the index of old messages may stay on the disk. The other streams remove or look
+/// up old messages within a publish or an ack, which cannot wait for a page.
+bool may_page(const stream_config& config);
 
 /// Opens or begins it. Waits for the disk. `window`: of how long ids count, before `now`.
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,

@@ -225,21 +225,30 @@ struct publish_checks {
       return publish_result::refusal(api_errc::insufficient_resources);
     if (!has_sequences()) return store_failed("the stream has used up its sequences");
     const auto more = static_cast<std::int64_t>(staged_bytes() + bytes());
-    return refuse_if(m.is_wanted && !stream.usage.account_has_room(more)
-                         && !stream.usage.account_has_room(growth(more)),
+    if (!m.is_wanted || stream.usage.account_has_room(more)) return {};
+    const storage::attempt<std::uint64_t> freed = size_of_displaced();
+    if (freed.needs_read)
+      return publish_result{publish_result::outcome::needs_read, *freed.needs_read};
+    return refuse_if(!stream.usage.account_has_room(growth(more, freed.known)),
                      api_errc::account_resources_exceeded);
   }
 
+  /// Returns the size of the old message that a limit of messages would remove for this one.
+  storage::attempt<std::uint64_t> size_of_displaced() const {
+    const std::uint64_t per_subject = limit_of(config.max_msgs_per_subject);
+    const auto there = per_subject > 0 ? store.subject(m.subject).value() : std::nullopt;
+    if (there && there->messages >= per_subject) return store.size_of(there->first);
+    const storage::store_state all = store.totals();
+    if (config.discard != discard_policy::old_messages || config.max_msgs <= 0
+        || all.messages < limit_of(config.max_msgs))
+      return {};
+    return store.size_of(all.first);
+  }
+
   /// At most so many of `more` bytes stay once the stream's own limits have removed old messages.
-  std::int64_t growth(std::int64_t more) const {
+  std::int64_t growth(std::int64_t more, std::uint64_t freed) const {
     const storage::store_state all = store.totals();
     const bool discards_old = config.discard == discard_policy::old_messages;
-    const std::uint64_t per_subject = limit_of(config.max_msgs_per_subject);
-    const auto there = per_subject > 0 ? store.subject(m.subject) : std::nullopt;
-    std::uint64_t freed = 0;
-    if (there && there->messages >= per_subject) freed = store.size_of(there->first);
-    else if (discards_old && config.max_msgs > 0 && all.messages >= limit_of(config.max_msgs))
-      freed = store.size_of(all.first);
     const std::int64_t left = more - static_cast<std::int64_t>(freed);
     if (!discards_old || config.max_bytes <= 0 || more > config.max_bytes) return left;
     return std::min(left, config.max_bytes - static_cast<std::int64_t>(all.bytes));
@@ -250,7 +259,7 @@ struct publish_checks {
     if (config.discard != discard_policy::new_messages || !m.is_wanted) return {};
     const std::uint64_t per_subject = limit_of(config.max_msgs_per_subject);
     storage::subject_state there;
-    if (per_subject) there = store.subject(m.subject).value_or(there);
+    if (per_subject) there = store.subject(m.subject).value().value_or(there);
     const bool is_full = per_subject && there.messages + staged(m.subject).messages >= per_subject;
     const bool replaces = is_full && !batch;
     const bool subject_refuses =
@@ -260,7 +269,7 @@ struct publish_checks {
         && all.messages + staged_messages() >= limit_of(config.max_msgs))
       return store_failed("maximum messages exceeded");
     if (config.max_bytes > 0 && all.bytes + staged_bytes() + bytes() > limit_of(config.max_bytes)
-        && !(replaces && (subject_refuses || store.size_of(there.first) >= bytes())))
+        && !(replaces && (subject_refuses || store.size_of(there.first).value() >= bytes())))
       return store_failed("maximum bytes exceeded");
     return subject_refuses ? store_failed("maximum messages per subject exceeded") : objection{};
   }
@@ -278,14 +287,14 @@ struct publish_checks {
   /// followers admit the entry, and repeated deletions write nothing to a full disk.
   objection delete_retained(const publish_result& refusal) const {
     using outcome = publish_result::outcome;
-    const auto there = store.subject(m.subject);
+    const auto there = store.subject(m.subject).value();
     if (!there) return publish_result{outcome::duplicate, store.totals().last};
     const auto last = store.read(there->last);
     if (would_wait(last)) return publish_result{outcome::needs_read, there->last};
     if (last && last->body.empty()) return publish_result{outcome::duplicate, there->last};
     const std::uint64_t per_subject = limit_of(config.max_msgs_per_subject);
     if (per_subject == 0 || there->messages < per_subject) return refusal;
-    shrink_marker(store.size_of(there->first));
+    shrink_marker(store.size_of(there->first).value());
     if (!fits_volume() || !has_sequences()) return refusal;
     return discard_new();
   }

@@ -13,8 +13,8 @@ namespace {
 /// A damaged record does not tell whether it had an id, nor its time.
 bool may_lack_ids(const storage::stream_store& store) {
   const auto is_damaged = [](const auto& in) { return in->is_damaged; };
-  return store.ids().has_losses() || !store.index().suspects.empty()
-         || std::ranges::any_of(store.index().segments, is_damaged);
+  return store.ids().has_losses() || !store.suspects().empty()
+         || std::ranges::any_of(store.segments(), is_damaged);
 }
 
 void record_lost_ids(const stream_setup& stream) {
@@ -36,6 +36,7 @@ commit_core::policy single_role::commit_policy() const {
 }
 
 void single_role::on_change() {
+  has_flushed_ = false; // it may have stored messages since
   s_.service.change(s_.setup.config);
   commits_->set_policy(commit_policy());
 }
@@ -43,8 +44,9 @@ void single_role::on_change() {
 void single_role::use_files(const role_files& files) {
   const bool is_first = std::exchange(commits_, &files.commits) == nullptr;
   checkpoint_unit_ = 0;
+  has_flushed_ = false;
   if (may_lack_ids(s_.core.store())) record_lost_ids(s_.setup);
-  for (const std::uint64_t number : s_.core.store().index().suspects)
+  for (const std::uint64_t number : s_.core.store().suspects())
     log::warn("{}: \"{}/{}.seg\" is damaged, which may cost a message or its id. Check the disk",
               label_of(s_.setup), s_.setup.store.directory, number);
   s_.service.load(s_.core, files.commits, files.log, files.consumers, files.is_whole);
@@ -61,6 +63,7 @@ void single_role::on_failure(bool) {
 
 bool single_role::give_up_files() {
   if (!std::exchange(has_flushed_, true)) {
+    s_.service.save_progress();
     commits_->flush();
     s_.turns.next_turn();
     return false;
@@ -82,7 +85,7 @@ void single_role::begin_turn() {
   if (s_.core.take_sync_demand() && s_.setup.tools->sync_interval == nanos{}
       && is_lazy_stream(s_.core.config()))
     commits_->sync();
-  if (s_.life.is_sound() || s_.core.clock().is_awaited()) return;
+  if (s_.life.is_sound() || s_.core.is_on_hold()) return;
   s_.service.refuse_requests();
   send_answers(commits_->give_up());
 }

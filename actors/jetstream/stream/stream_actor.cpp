@@ -296,6 +296,7 @@ void stream_actor::work() {
     check_clock();
     role_->begin_turn();
     check_role_files();
+    if (core_->awaits_resident_store()) give_up_files();
     if (may_write()) {
       advance_upkeep();
       write();
@@ -351,7 +352,14 @@ void stream_actor::check_clock() {
   if (std::exchange(watched_trust_, trust) != trust && trust < clock_trust::system)
     cluster_clock::of_process().on_change(trust,
                                           [send = turns_.to_stream()] { send(clock_changed{}); });
-  if (!clock.has_misread_files() || !life_.is_sound() || !role_->give_up_files()) return;
+  if (clock.has_misread_files()) give_up_files();
+}
+
+void stream_actor::give_up_files() {
+  if (!life_.is_sound() || !role_->give_up_files()) return;
+  if (core_->awaits_resident_store())
+    log::info("{} reads its whole index into memory, as its new configuration needs",
+              label_of(setup_));
   life_.on_deposed(home().now());
   upkeep_->on_failure();
 }

@@ -90,6 +90,8 @@ private:
   void take(const unit_written& what);
   void on_written(const commit_unit& unit, const result<void>& how);
   void check_clock();
+  /// Has the files opened again, as soon as the role lets go of them.
+  void give_up_files();
   void advance_upkeep();
   void compact();
   void take(const compaction_ended& what);

@@ -55,6 +55,7 @@ public:
   }
   /// Clients get errors until the files are open again.
   void on_failed_files() { have_files_failed_ = true; }
+  bool have_files_failed() const { return have_files_failed_; }
   /// That time has turned out wrong: the files have to be opened again.
   bool has_misread_files() const {
     return of_files_ < clock_trust::system && trust_ == clock_trust::corrected;

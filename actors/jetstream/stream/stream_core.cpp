@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/headers.hpp"
+#include "protocol/invariant.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/time_text.hpp"
 
@@ -46,6 +47,7 @@ retired_ids stream_core::replace(opened_store store, bool keeps_ids) {
   retired_ids retired{std::move(store.ids),
                       store_ ? store_->ids().take_ledger() : storage::id_ledger{}};
   store_ = std::move(store.store);
+  apply_paging();
   last_unstamped_ = store_->totals().last;
   ++generation_;
   if (keeps_ids && !clock_.has_misread_files()) {
@@ -67,6 +69,7 @@ retired_ids stream_core::replace(opened_store store, bool keeps_ids) {
 void stream_core::change(stream_config config, std::int64_t now) {
   const stream_config old = config_;
   follow(std::move(config));
+  if (awaits_resident_store_) return; // replace() begins all that follows
   if (old.allow_msg_ttl != config_.allow_msg_ttl
       || old.allow_msg_schedules != config_.allow_msg_schedules)
     begin_scan();
@@ -75,6 +78,12 @@ void stream_core::change(stream_config config, std::int64_t now) {
   expiry_.check_age_at(now);
   // The response shows the effect of a lower max_age, unless that has messages to republish.
   if (held_answers none; !transforms_.republishes()) advance(now, none);
+}
+
+void stream_core::apply_paging() {
+  const bool is_allowed = may_page(config_);
+  store_->set_paging(is_allowed);
+  awaits_resident_store_ = !is_allowed && store_->is_paged();
 }
 
 void stream_core::note_removals() {
@@ -88,6 +97,7 @@ void stream_core::follow(stream_config config) {
   config_ = std::move(config);
   transforms_ = stream_transforms(config_);
   store_->set_compression(config_.compression == store_compression::s2);
+  apply_paging();
   ids_.set_window(config_.duplicate_window);
 }
 
@@ -138,19 +148,20 @@ void stream_core::add_older_id(const known_id& one) {
   ids_.add_older(one.id, one.seq, clock_.steady(one.time));
 }
 
-std::int64_t stream_core::tidy(std::int64_t now) {
+std::optional<stream_seq> stream_core::tidy(std::int64_t now) {
   const std::int64_t steady = clock_.steady(now);
   ids_.forget_old(steady, items_per_step);
   forget_stored_ids();
   store_->ids().free_forgotten(items_per_step);
-  if (settle_due_ <= steady)
-    settle_due_ = store_->settle(items_per_step) ? steady + millisecond_ns : never;
-  return tidy_due();
+  if (settle_due() > steady) return std::nullopt;
+  const storage::step_result step = store_->settle(items_per_step);
+  if (!step.needs_read) settle_due_ = step.is_done ? never : steady + millisecond_ns;
+  return step.needs_read;
 }
 
 std::int64_t stream_core::tidy_due() const {
   if (store_->ids().ledger().has_forgotten_pages()) return 0;
-  return clock_.wall(std::min(settle_due_, ids_.next_due()));
+  return clock_.wall(std::min(settle_due(), ids_.next_due()));
 }
 
 void stream_core::lead(
@@ -304,7 +315,7 @@ answer<bool> stream_core::remove_acked(stream_seq seq, std::string_view subject)
 bool stream_core::roll_up_ahead(const incoming_message& m) {
   if (!rolls_up_many(m) || m.said.expected_last_subject_seq) return true;
   if (!rollup_) rollup_.emplace().filter = m.subject;
-  store_->purge(*rollup_, items_per_step);
+  invariant(!store_->purge(*rollup_, items_per_step));
   note_removals();
   return rollup_->done;
 }
@@ -314,7 +325,7 @@ void stream_core::roll_up_matching(const incoming_message& m, stream_seq seq) {
   storage::purge_request older;
   older.filter = m.subject;
   older.before = seq;
-  store_->purge(older, SIZE_MAX);
+  invariant(!store_->purge(older, SIZE_MAX));
   note_removals();
 }
 
@@ -323,7 +334,7 @@ void stream_core::roll_up(const incoming_message& m, stream_seq seq) {
   else if (m.said.rollup == rollup_kind::subject)
     trim_subject(m.subject, m.is_wanted ? 1 : 0, SIZE_MAX);
   if (m.said.rollup == rollup_kind::all) {
-    store_->remove_before(seq);
+    store_->remove_before(seq).value();
     note_removals();
   }
   if (m.said.schedule.next == schedule_ends && m.said.schedule.scheduler)
@@ -332,11 +343,11 @@ void stream_core::roll_up(const incoming_message& m, stream_seq seq) {
 
 void stream_core::trim_subject(std::string_view subject, std::uint64_t keep, std::size_t at_most) {
   for (; at_most > 0; --at_most) {
-    const auto there = store_->subject(subject);
+    const auto there = store_->subject(subject).value();
     if (!there || there->messages <= keep) return;
     if (keep <= 1 && std::min<std::uint64_t>(at_most, there->messages) > items_per_step
         && there->messages == store_->totals().messages) {
-      store_->remove_before(there->last + (1 - keep));
+      store_->remove_before(there->last + (1 - keep)).value();
       return note_removals();
     }
     if (!store_->remove(there->first, subject)) return;
@@ -344,7 +355,7 @@ void stream_core::trim_subject(std::string_view subject, std::uint64_t keep, std
 }
 
 /// Finds the first message that stays from the index alone, then removes all before it.
-void stream_core::trim_totals() {
+std::optional<stream_seq> stream_core::trim_totals() {
   constexpr std::size_t passed_at_once = 16 * items_per_step;
   const storage::store_state all = store_->totals();
   std::uint64_t messages = all.messages, bytes = all.bytes;
@@ -353,15 +364,24 @@ void stream_core::trim_totals() {
            || (config_.max_bytes > 0 && bytes > limit_of(config_.max_bytes));
   };
   stream_seq stays = all.first;
+  std::optional<stream_seq> missing;
   for (; messages > 0 && exceeds() && all.messages - messages < passed_at_once;
        --messages, ++stays) {
-    if (all.deleted > 0) stays = store_->next(any_tail, stays, 1).sequence;
-    bytes -= store_->size_of(stays);
+    if (all.deleted > 0) stays = store_->next_live(stays);
+    if (config_.max_bytes <= 0) continue;
+    const storage::attempt<std::uint64_t> size = store_->size_of(stays);
+    missing = size.needs_read;
+    if (missing) break;
+    bytes -= size.known;
   }
   exceeds_totals_ = messages > 0 && exceeds();
-  if (stays == all.first) return;
-  store_->remove_before(stays);
+  if (stays == all.first) return missing;
+  if (const auto late = store_->remove_before(stays).needs_read) {
+    exceeds_totals_ = true;
+    return late;
+  }
   note_removals();
+  return missing;
 }
 
 void stream_core::begin_trimming() {
@@ -371,12 +391,13 @@ void stream_core::begin_trimming() {
   if (keep > 0 && store_->totals().messages > keep) subject_trim_.emplace().keep = keep;
 }
 
-void stream_core::trim() {
-  if (exceeds_totals_) trim_totals();
-  if (exceeds_totals_ || !subject_trim_) return;
-  store_->purge(*subject_trim_, items_per_step);
+std::optional<stream_seq> stream_core::trim() {
+  std::optional<stream_seq> missing = exceeds_totals_ ? trim_totals() : std::nullopt;
+  if (exceeds_totals_ || !subject_trim_) return missing;
+  missing = store_->purge(*subject_trim_, items_per_step);
   if (subject_trim_->done) subject_trim_.reset();
   note_removals();
+  return missing;
 }
 
 // Time.
@@ -397,11 +418,12 @@ std::int64_t stream_core::expiry_due() const {
 
 std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& out) {
   const std::int64_t steady = clock_.steady(now);
-  trim();
+  const std::optional<stream_seq> for_limits = trim();
   std::optional<stream_seq> missing = scan();
   if (!missing && expiry_due() <= now) {
-    missing = expiry_.expire(config_, *store_, now,
-                             [&](const storage::message_view& m) { remove_expired(m, now, out); });
+    missing = expiry_.expire(config_, *store_, now, [&](const storage::message_view& m) {
+      return remove_expired(m, now, out);
+    });
     if (expiry_.next_due() > now) expiry_paused_until_ = steady + millisecond_ns;
     note_removals();
   }
@@ -409,8 +431,9 @@ std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& o
   if (!missing && !scan_ && schedules_due() <= now)
     missing = schedules_.fire(*store_, zones_, now,
                               [&](incoming_message& m) { return !accept(m, now, out).why; });
-  tidy(now);
-  return missing;
+  const std::optional<stream_seq> for_settling = tidy(now);
+  // One prefetch brings the pages of all, but only one record.
+  return missing ? missing : for_limits ? for_limits : for_settling;
 }
 
 void stream_core::begin_scan() {
@@ -437,7 +460,8 @@ std::optional<stream_seq> stream_core::scan() {
     if (m) {
       const publish_headers said = read_publish_headers(m->headers);
       // A message that came after the scan began has already decided on its subject's schedule.
-      const auto of = config_.allow_msg_schedules ? store_->subject(m->subject) : std::nullopt;
+      const auto of =
+          config_.allow_msg_schedules ? store_->subject(m->subject).value() : std::nullopt;
       if (of && of->last <= scan_->last
           && !schedules_.note(*m, said.schedule, scan_->last_time, zones_))
         return stream_seq{};
@@ -450,14 +474,14 @@ std::optional<stream_seq> stream_core::scan() {
 }
 
 /// The last message of a subject leaves a delete marker, unless it is one.
-void stream_core::remove_expired(const storage::message_view& m, std::int64_t now,
-                                 held_answers& out) {
+std::optional<stream_seq> stream_core::remove_expired(const storage::message_view& m,
+                                                      std::int64_t now, held_answers& out) {
   const std::string subject{m.subject};
   const std::int64_t marker_ttl = config_.subject_delete_marker_ttl.count() / second_ns * second_ns;
   const bool leaves_marker =
       marker_ttl > 0 && find_header(m.headers, "Nats-Marker-Reason").value_or("").empty()
       && find_header(m.headers, "KV-Operation") != "PURGE"
-      && store_->subject(subject).value_or(storage::subject_state{}).messages == 1;
+      && store_->subject(subject).value().value_or(storage::subject_state{}).messages == 1;
   const auto store_marker = [&] {
     const std::string headers = header_builder()
                                     .add("Nats-Marker-Reason", "MaxAge")
@@ -468,11 +492,12 @@ void stream_core::remove_expired(const storage::message_view& m, std::int64_t no
     return !accept(marker, now, out).why;
   };
   const bool needs_room = leaves_marker && !store_marker();
-  remove_acked(m.sequence, subject);
+  if (const auto missing = remove_acked(m.sequence, subject).needs_read) return missing;
   const bool is_dropped = needs_room && !store_marker();
   if (is_dropped && !drops_markers_)
     warn("has no room for delete markers: watchers do not learn of the keys that expire");
   if (leaves_marker) drops_markers_ = is_dropped;
+  return std::nullopt;
 }
 
 } // namespace troupe::jetstream

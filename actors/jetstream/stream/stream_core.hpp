@@ -69,7 +69,7 @@ public:
   publish_result append_sourced(std::string_view subject, std::string_view headers,
                                 std::string_view body, std::int64_t now, held_answers& out);
   /// Removes a message that retention no longer keeps; the value is false if it was not there.
-  /// With its subject, this never needs a read.
+  /// With its subject, this needs a read only in a paged store.
   answer<bool> remove_acked(stream_seq seq, std::string_view subject = {});
   /// Under interest retention, a message is skipped unless this is true of its subject.
   void set_interest(std::function<bool(std::string_view subject)> is_wanted) {
@@ -89,8 +89,9 @@ public:
   void add_id(std::string_view id, stream_seq seq, std::int64_t time);
   /// Of a committed message; a leader may take it too.
   void add_older_id(const known_id& one);
-  /// A step of the work that removals and old ids leave. Returns when the next is due.
-  std::int64_t tidy(std::int64_t now);
+  /// Does a step of the work that removals and old ids leave. Returns the store's miss.
+  [[nodiscard]] std::optional<stream_seq> tidy(std::int64_t now);
+  std::int64_t tidy_due() const;
   /// Takes up limits, TTLs and schedules. `on_skipped_id` hears of the ids that no message keeps.
   void lead(std::function<void(std::string_view, stream_seq, std::int64_t)> on_skipped_id);
   /// Of a page as in `dedupe_table::for_page`, the ids of messages up to `last` that are gone.
@@ -120,6 +121,13 @@ public:
 
   storage::stream_store& store() { return *store_; }
   const storage::stream_store& store() const { return *store_; }
+  /// The store is paged, which the configuration no longer allows. Until replace() brings another,
+  /// no message may be checked or stored, and advance() must not be called.
+  bool awaits_resident_store() const { return awaits_resident_store_; }
+  /// Publishes, requests and deliveries wait until the clock is known or the files are open again.
+  bool is_on_hold() const {
+    return clock_.is_awaited() || (awaits_resident_store_ && !clock_.have_files_failed());
+  }
   /// Call it after changing store() directly.
   void note_removals();
   /// Another stream gives up its copy for a staged change, so even a lazy stream syncs that.
@@ -151,7 +159,6 @@ private:
   stream_seq store_message(const incoming_message& m, std::int64_t now, held_answers& out);
   void note_id(std::string_view id, stream_seq seq, std::int64_t time, bool has_message);
   void forget_stored_ids();
-  std::int64_t tidy_due() const;
   void note_next_time(std::int64_t time);
   objection note_refusal(objection found);
   /// One step. False: the message has to wait for more.
@@ -159,14 +166,20 @@ private:
   void roll_up_matching(const incoming_message& m, stream_seq seq);
   void roll_up(const incoming_message& m, stream_seq seq);
   void trim_subject(std::string_view subject, std::uint64_t keep, std::size_t at_most);
-  void trim_totals();
+  /// These two return the store's miss, and leave the work due.
+  std::optional<stream_seq> trim_totals();
+  std::optional<stream_seq> trim();
+  void apply_paging();
+  std::int64_t settle_due() const {
+    return settle_due_ == never && store_->has_settling_work() ? 0 : settle_due_;
+  }
   void begin_trimming();
-  void trim();
   std::int64_t expiry_due() const;
   std::int64_t schedules_due() const;
   void begin_scan();
   std::optional<stream_seq> scan();
-  void remove_expired(const storage::message_view& m, std::int64_t now, held_answers& out);
+  std::optional<stream_seq> remove_expired(const storage::message_view& m, std::int64_t now,
+                                           held_answers& out);
 
   stream_config config_;
   std::unique_ptr<storage::stream_store> store_;
@@ -179,7 +192,7 @@ private:
   std::string last_id_;         // of the newest message, empty: it had none
   stream_seq last_unstamped_{}; // the later ones have their times from `clock_`
   bool disk_is_full_ = false, drops_markers_ = false, is_sync_demanded_ = false;
-  bool server_refused_ = false, account_refused_ = false;
+  bool server_refused_ = false, account_refused_ = false, awaits_resident_store_ = false;
   std::vector<std::string> warnings_;
   std::uint64_t generation_ = 0;
 

@@ -23,6 +23,7 @@ result<stream_files> open_stream_files(storage::file_system& files,
   if (is_replica) of_store.on_lost = nullptr; // a peer may have them
   const storage::extent_rule rule = extent_rule_of(config, options.kind, is_replica);
   of_store.extent = rule;
+  of_store.pages = may_page(config);
   // A repair may replace a replica's files by shorter ones.
   if (is_replica) storage::remove_extent(files, options.directory);
   const auto [trust, now] = cluster_clock::of_process().read();

@@ -12,7 +12,7 @@ stream_intake::stream_intake(stream_core& core, const stream_facts& facts,
       fast_(core, replies_, *limits_, limits_->of(account)) {}
 
 void stream_intake::publish(const published_message& m, std::int64_t now, held_answers& out) {
-  if (backlog_.empty() && !core_.clock().is_awaited() && !take(m, now, out)) return;
+  if (backlog_.empty() && !core_.is_on_hold() && !take(m, now, out)) return;
   if (is_backlog_full()) return refuse(m, make_api_error(api_errc::stream_too_many_requests), out);
   backlog_.push_back({std::string(m.subject), std::string(m.reply), std::string(m.headers),
                       std::string(m.body), m.senders, m.stamp});
@@ -50,6 +50,7 @@ std::optional<stream_seq> stream_intake::stage(const published_message& publishe
 }
 
 publish_forecast stream_intake::forecast(const published_message& published, std::int64_t now) {
+  if (core_.awaits_resident_store()) return {std::string(published.subject)};
   incoming_message m{message_origin::client, published.subject, published.headers, published.body};
   const objection found = core_.check(m, nullptr, now);
   if (found && found->why) return {.error = found->why->description};
@@ -82,8 +83,10 @@ blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
     fast_.expire(now);
   }
   if (const std::int64_t steady = core_.clock().steady(now); steady >= core_paused_until_) {
+    const std::uint64_t waits = core_.store().page_waits();
     const auto missing = core_.advance(now, out);
-    if (core_reads_.is_hopeless(missing, steady)) core_paused_until_ = steady + second_ns;
+    if (core_reads_.is_hopeless(missing, steady, core_.store().page_waits() > waits))
+      core_paused_until_ = steady + second_ns;
     else if (missing) for_core = load(*missing);
   }
   if (!for_backlog || !for_core) return for_backlog ? for_backlog : for_core;
@@ -96,8 +99,10 @@ blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
 blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) {
   for (step_budget budget; budget && !backlog_.empty(); backlog_.pop_front()) {
     const waiting_message& m = backlog_.front();
+    const std::uint64_t waits = core_.store().page_waits();
     const auto missing = take(m.view(), now, out);
-    if (backlog_reads_.is_hopeless(missing, core_.clock().steady(now)))
+    if (backlog_reads_.is_hopeless(missing, core_.clock().steady(now),
+                                   core_.store().page_waits() > waits))
       refuse(m.view(), make_api_error(api_errc::stream_store_failed, "the disk cannot be read"),
              out);
     else if (missing) return load(*missing);

@@ -58,14 +58,15 @@ public:
     out_->consumers.push_back(one->info(out_->info.ts.unix_ns()));
     add_jobs(*one);
     if (one->order() != nullptr) out_->keys = one->order()->notable_keys();
-    const stream_seq oldest = one->oldest_message();
-    out_->oldest.sequence = value(oldest);
-    if (auto place = consumers.stream().store().place_of(oldest))
-      out_->oldest.read_time = [at = std::move(*place)] {
-        std::string buffer;
-        const auto message = at.read(buffer, storage::wait_mode::may_wait);
-        return message ? message->time : 0;
-      };
+    const storage::search_result oldest = one->oldest_message();
+    if (oldest.what != storage::search_result::outcome::found) return;
+    out_->oldest.sequence = value(oldest.sequence);
+    out_->oldest.read_time = [locate = consumers.stream().store().place_later(oldest.sequence)] {
+      const result<storage::place> at = locate();
+      std::string buffer;
+      const auto message = at ? at->read(buffer, storage::wait_mode::may_wait) : at.error();
+      return message ? message->time : 0;
+    };
   }
   void add(std::vector<consumer_info> consumers) { out_->consumers = std::move(consumers); }
   std::shared_ptr<const observe::stream_snapshot> take() { return std::move(out_); }

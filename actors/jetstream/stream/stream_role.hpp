@@ -68,7 +68,8 @@ public:
   /// False: the actor has to open them again.
   virtual bool has_files() const { return true; }
   virtual void on_failure(bool lacks_space) = 0;
-  /// They were read by a wrong clock. False: not yet; a turn follows.
+  /// They were read by a wrong clock, or are paged against the configuration. False: not yet; a
+  /// turn follows.
   virtual bool give_up_files() = 0;
   virtual reopening plan_reopening() const = 0;
   /// `failure`: nullptr if they are open.

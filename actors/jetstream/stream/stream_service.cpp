@@ -223,7 +223,7 @@ void stream_service::take_diverted(const routing::message& m, const publish_stam
 }
 
 std::optional<api_error> stream_service::refusal_of(const routing::producer_ref& publisher) const {
-  if (!life_.is_sound() && !core_->clock().is_awaited()) return failure();
+  if (!life_.is_sound() && !core_->is_on_hold()) return failure();
   if (tenant_ && !tenant_->shares_stream()) return make_api_error(api_errc::stream_sealed);
   if (life_.is_overrun(backlog(), publisher.is_remote()) || intake_->is_backlog_full())
     return make_api_error(api_errc::stream_too_many_requests);
@@ -277,7 +277,9 @@ void stream_service::take_message(const routing::message& m, const publish_stamp
 
 void stream_service::take_copy(const routing::message& m) {
   // The source notices the gap, and asks again.
-  if (!life_.is_sound() || life_.is_overrun(backlog(), false) || host_.holds_publishers()) return;
+  if (!life_.is_sound() || core_->awaits_resident_store() || life_.is_overrun(backlog(), false)
+      || host_.holds_publishers())
+    return;
   host_.check_disk();
   const std::int64_t now = read_time();
   consumers_->set_time(now);
@@ -332,7 +334,7 @@ void stream_service::check() const {
 
 bool stream_service::work() {
   const std::int64_t now = worked_at_ = read_time();
-  if (core_->clock().is_awaited()) {
+  if (core_->is_on_hold()) {
     seal_receipts();
     return false;
   }
@@ -371,7 +373,7 @@ void stream_service::seal_receipts() {
 }
 
 void stream_service::set_alarm() {
-  if (core_->clock().is_awaited()) return;
+  if (core_->is_on_hold()) return;
   if (!blocked_.intake) alarm_.not_after(intake_->next_due(), worked_at_);
   if (!blocked_.sources) alarm_.not_after(sources_->next_deadline(), worked_at_);
   if (tenant_) alarm_.not_after(tenant_->next_due(), worked_at_);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "protocol/invariant.hpp"
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/subject/subject.hpp"
@@ -38,12 +39,13 @@ bool retained_core::is_cheap(const page_request& asked, step_budget& budget) con
   constexpr size_t few_looks = page_writer::most_looks / 8;
   if (!has_wildcard(asked.filter)) return true;
   const storage::stream_store& store = stream_.store();
-  const uint64_t steps_before = store.index().steps;
+  const uint64_t steps_before = store.steps();
   std::string from;
-  const bool has_more = store.subjects(std::string(retained_prefix) + asked.filter, from, few_looks,
-                                       [](std::string_view, const storage::subject_state&) {});
-  budget.spend((store.index().steps - steps_before) / 4);
-  return !has_more;
+  const storage::step_result step =
+      store.subjects(std::string(retained_prefix) + asked.filter, from, few_looks,
+                     [](std::string_view, const storage::subject_total&) {});
+  budget.spend((store.steps() - steps_before) / 4);
+  return step.is_done;
 }
 
 std::optional<stream_seq> retained_core::serve_new(const store_turn& turn, step_budget& budget) {
@@ -80,10 +82,13 @@ std::optional<stream_seq> retained_core::serve(waiting_request& request, const s
   for (size_t looks = 0; has_more && !is_cut && looks < page_writer::most_looks;
        looks += looks_at_once) {
     found.clear();
-    has_more = store.subjects(filter, from, looks_at_once,
-                              [&](std::string_view subject, const storage::subject_state& state) {
-                                found.emplace_back(subject, state.last);
-                              });
+    const storage::step_result step =
+        store.subjects(filter, from, looks_at_once,
+                       [&](std::string_view subject, const storage::subject_total& state) {
+                         found.emplace_back(subject, state.last);
+                       });
+    invariant(!step.needs_read); // this stream is not paged
+    has_more = !step.is_done;
     budget.spend(has_more ? looks_at_once / 4 : 4);
     for (const auto& [subject, seq] : found) {
       const auto record = store.read(seq);

@@ -78,6 +78,10 @@ bool jetstream_client::create_stream(const std::string& name, const std::string&
   return call("$JS.API.STREAM.CREATE." + name, stream_json(name, more)).is_ok();
 }
 
+bool jetstream_client::update_stream(const std::string& name, const std::string& more) {
+  return call("$JS.API.STREAM.UPDATE." + name, stream_json(name, more)).is_ok();
+}
+
 bool jetstream_client::order(catalog_history& stream, catalog_history::action what,
                              const std::string& more) {
   using enum catalog_history::action;

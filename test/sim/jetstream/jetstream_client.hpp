@@ -32,6 +32,7 @@ public:
   /// All that return a bool: true if the server has confirmed it.
   /// `more`: further members of the configuration, each with a comma in front.
   bool create_stream(const std::string& name, const std::string& more);
+  bool update_stream(const std::string& name, const std::string& more);
   /// Creates, updates or removes it. Each order is sent once, and has a label of its own.
   bool order(catalog_history& stream, catalog_history::action what, const std::string& more);
   /// `is_settled`: the leader of a deleted stream has had the time to end.

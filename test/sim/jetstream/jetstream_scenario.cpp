@@ -27,7 +27,7 @@ constexpr size_t most_bursts = 6;
 constexpr nanos recovery_time = 10s; // from the end of the last fault
 
 /// Rare paths that a server tells of in its log.
-constexpr std::array<std::pair<std::string_view, rare_path>, 9> logged_paths{{
+constexpr std::array<std::pair<std::string_view, rare_path>, 10> logged_paths{{
     {"this replica is repaired", rare_path::repair},
     {"since its server has no room", rare_path::declined_entry},
     {"begins a group", rare_path::new_group},
@@ -36,6 +36,7 @@ constexpr std::array<std::pair<std::string_view, rare_path>, 9> logged_paths{{
     {"opens its files again", rare_path::reopening},
     {"has copied the stream", rare_path::transfer},
     {"has copied the catalog", rare_path::catalog_transfer},
+    {"reads its whole index", rare_path::end_of_paging},
     {"of an interrupted write", rare_path::torn_write},
 }};
 /// Any other error in a log fails the run, unless a fault of that node explains it.
@@ -72,6 +73,16 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
 }
 
 namespace {
+
+/// Lets the stores of the streams that may be paged miss a page now and then.
+void withhold_pages(cluster_simulation& world) {
+  for (simulated_host& host : world.hosts)
+    host.sizes.withholds_page = [&world] {
+      const bool withholds = world.below(8) == 0;
+      world.paths[rare_path::missed_page] += withholds ? 1 : 0;
+      return withholds;
+    };
+}
 
 void count_paths(cluster_simulation& world, const workload& clients) {
   for (const stream_history& stream : clients.streams)
@@ -245,6 +256,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   cluster_simulation world(system, seed, shape.jetstream_nodes > 1 && seed % 2 == 0 ? 1 : 2);
   world.is_logged = world.is_logged || shape.is_logged;
   add_jetstream_servers(world, shape);
+  if (shape.toggles_paging || seed % 4 == 3) withhold_pages(world);
   if (shape.sabotage) shape.sabotage(world);
   workload clients(world, shape);
   member_operator members(world, shape);

@@ -31,6 +31,7 @@ struct jetstream_shape {
   bool has_leaf_region = false;  // the last one extends the first by leaf connections instead
   bool has_options = false;      // `troupe.*`: linearizable gets, and the stream `jobs`
   bool changes_releases = false; // see `release_operator`
+  bool toggles_paging = false;   // updates allow and forbid it for the stream `log`
   lazy_streams lazy = lazy_streams::none;
   std::vector<rare_path> faults{}; // empty: the seed chooses among all that the shape survives
   bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error

@@ -23,6 +23,7 @@ const jetstream_shape three_in_memory{
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
   if (!shape.faults.empty()) return shape.faults;
+  if (shape.toggles_paging) return {missed_page, end_of_paging};
   if (shape.changes_releases)
     return {way_back, refused_upgrade,  raised_level, founded_at_next_level,
             transfer, catalog_transfer, power_cut};
@@ -55,7 +56,7 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
                                stream_delete,
                                stream_update,
                                stream_created_again};
-  if (!shape.is_in_memory) paths.push_back(second_segment);
+  if (!shape.is_in_memory) paths.insert(paths.end(), {second_segment, missed_page});
   // Otherwise too few faults hit a disk for a short search.
   if (shape.nodes == 1) paths.insert(paths.end(), {torn_write, failed_stream, failed_consumer});
   if (shape.nodes > 1) paths.insert(paths.end(), {partition, one_way_partition, slow_route});
@@ -167,6 +168,13 @@ TEST_CASE("simulated JetStream: dead letters, order by key and linearizable gets
           "[jetstream][options][search]") {
   search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .has_options = true},
                TROUPE_SIM_SEEDS / 2);
+}
+
+TEST_CASE("simulated JetStream: updates begin and end the paging of a stream",
+          "[jetstream][paging][search]") {
+  search_seeds({.toggles_paging = true}, TROUPE_SIM_SEEDS / 4);
+  search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .toggles_paging = true},
+               TROUPE_SIM_SEEDS / 4);
 }
 
 TEST_CASE("simulated JetStream: lazy streams lose nothing with a minority",

@@ -85,6 +85,7 @@ void workload::set_up() {
       if (shape_.has_options && &stream == &keys_)
         storage += R"(,"metadata":{"troupe.linearizable":"true"})";
       if (shape_.lazy != lazy_streams::none) storage += R"(,"metadata":{"troupe.sync":"lazy"})";
+      if (&stream == &log_) log_config_ = storage + more;
       insist(client, "the creation of " + stream.name,
              [&] { return client.create_stream(stream.name, storage + more); });
       if (stream.has_consumer)
@@ -204,6 +205,9 @@ void workload::tend(jetstream_client& client) {
   const uint64_t sequence = known_sequence(log_), choice = world_.below(5);
   if (sequence == 0) return client.connection.sleep(5ms);
   if (choice == 1) client.purge(log_, 1 + world_.below(sequence));
+  else if (choice > 2 && shape_.toggles_paging)
+    client.update_stream(log_.name,
+                         log_config_ + (choice == 3 ? R"(,"allow_rollup_hdrs":true)" : ""));
   else client.delete_message(log_, sequence);
 }
 

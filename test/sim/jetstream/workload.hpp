@@ -56,6 +56,7 @@ private:
   cluster_simulation& world_;
   const jetstream_shape& shape_;
   const std::string storage_; // members of each stream's configuration
+  std::string log_config_;    // all members of its configuration
   stream_history &log_ = streams[0], &keys_ = streams[1], &queue_ = streams[2];
   client_commons commons_;
   std::deque<jetstream_client> clients_;

@@ -155,7 +155,7 @@ public:
 
   std::optional<observe::mqtt_store_figures> figures() const { return store_.figures(); }
   uint64_t records(record_kind kind) const {
-    return sessions_.core->store().messages_from(std::string(1, static_cast<char>(kind)), {});
+    return *sessions_.core->store().messages_from(std::string(1, static_cast<char>(kind)), {});
   }
   bool holds_output() const { return sessions_.holds_output(); }
 
