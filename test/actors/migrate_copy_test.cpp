@@ -74,8 +74,10 @@ private:
   std::int64_t per_subject_;
 };
 
-std::unique_ptr<storage::stream_store> open_copy(storage::file_system& files) {
+std::unique_ptr<storage::stream_store> open_copy(storage::file_system& files,
+                                                 std::size_t segment_bytes = 0) {
   storage::store_options options;
+  options.segment_bytes = segment_bytes;
   options.directory = "/copy";
   REQUIRE(files.make_directory(options.directory));
   auto store = storage::stream_store::open(files, options);
@@ -111,6 +113,24 @@ TEST_CASE("migration: a copy ends equal to a stream that has changed under it") 
     CHECK(kept == origin.subjects);
     CHECK(value(store->totals().last) == origin.last);
   }
+}
+
+TEST_CASE("migration: a copy has the indexes of its full segments before the pause") {
+  changing_origin origin(1, 0);
+  storage::memory_file_system files;
+  origin.is_running = false;
+  const auto store = open_copy(files, 4096);
+  stream_copy copy(*store, origin, {});
+  for (int n = 0; n < 1000; ++n) {
+    origin.subjects[++origin.last] = "s.a";
+    REQUIRE(copy.follow());
+    REQUIRE(store->commit_here());
+  }
+  REQUIRE(copy.summarize());
+  REQUIRE(store->segments().size() > 10);
+  for (const auto& in : store->segments())
+    CHECK(static_cast<bool>(files.open(store->files().index_path(in->number)))
+          == (in != store->segments().back()));
 }
 
 TEST_CASE("migration: a copy is compared with its snapshot by content") {

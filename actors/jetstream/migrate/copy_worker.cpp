@@ -66,6 +66,7 @@ private:
       // An election of nats-server passes; a stream that is gone does not.
       if (const auto round = copy_->follow(); round) failures_ = 0;
       else if (!is_passing(round.error()) || ++failures_ > most_failures) return round.error();
+      if (auto ok = copy_->summarize(); !ok) return ok;
       report_.is_near = failures_ == 0 && steady_now() - began < near_within;
       if (auto ok = report_.is_near ? store_->commit_here() : result<void>{}; !ok) return ok;
       if (auto ok = take_orders(rest_between_rounds); !ok) return ok;

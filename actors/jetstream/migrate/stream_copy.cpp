@@ -118,11 +118,10 @@ result<void> stream_copy::compare(const storage::message_digest& snapshot) {
 
 result<void> stream_copy::compare_one(const foreign_message& m) const {
   bool is_equal = false;
-  const auto read =
-      read_back(stream_seq{m.sequence}, [&](const auto& ours) {
-        is_equal = ours.time == m.time && ours.subject == m.subject && ours.headers == m.headers
-                   && ours.body == m.body;
-      });
+  const auto read = read_back(stream_seq{m.sequence}, [&](const auto& ours) {
+    is_equal = ours.time == m.time && ours.subject == m.subject && ours.headers == m.headers
+               && ours.body == m.body;
+  });
   if (is_equal) return {};
   return unequal_copy(read ? fmt::format("message {} has changed", m.sequence)
                            : read.error().context);
@@ -242,6 +241,16 @@ result<std::uint64_t> stream_copy::follow() {
   if (auto ok = is_listed_ ? result<void>{} : remove_surplus(); !ok) return ok.error();
   if (auto ok = origin_.go_on(); !ok) return ok.error();
   return missing;
+}
+
+result<void> stream_copy::summarize() {
+  while (const auto work = store_.plan_compaction()) {
+    if (auto ok = work->run(); !ok) return ok;
+    store_.compacted(*work);
+    if (auto ok = store_.commit_here(); !ok) return ok;
+    if (auto ok = origin_.go_on(); !ok) return ok;
+  }
+  return {};
 }
 
 result<void> stream_copy::settle(std::uint64_t at_least, bool is_fed) {

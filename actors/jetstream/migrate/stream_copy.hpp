@@ -50,6 +50,9 @@ public:
   result<void> compare(const storage::message_digest& snapshot);
   /// Copies up to the origin's present end. Returns how many sequences that were.
   result<std::uint64_t> follow();
+  /// Writes the indexes of the full segments. Without them, the opening of the copy in the pause
+  /// would scan all messages.
+  result<void> summarize();
   /// Makes the copy equal to the origin at a moment when that has reached `last`, and durable.
   /// `is_fed`: mirrors and sources still change the origin; the copy may then lack its last
   /// removals.
