@@ -358,3 +358,73 @@ TEST_CASE("consumer calls: a large create and a large list take steps, and see c
   CHECK(page.find(R"("name":"c")") == std::string::npos);
   CHECK(page.find(R"("name":"d")") != std::string::npos);
 }
+
+namespace {
+
+/// Returns the number of steps.
+int clean_all(search_bench& b) {
+  int steps = 1;
+  while (!b.f.follow(b.set->clean()))
+    ++steps;
+  return steps;
+}
+
+} // namespace
+
+TEST_CASE("interest sweep: a consumer that comes and goes costs nothing for the backlog") {
+  const int subjects = GENERATE(10, 20'000);
+  const std::string backlog = GENERATE(R"("filter_subject":"k.>")", R"("max_waiting":1)");
+  search_bench b(retention_policy::interest);
+  b.create("w", backlog);
+  for (int i = 0; i < 20'000; ++i)
+    b.publish("k." + std::to_string(i % subjects));
+  REQUIRE(b.pull(*b.set->find("w"), 100).size() == 100);
+  b.create("visitor", subjects == 10 ? R"("max_waiting":1)" : R"("filter_subject":"k.*")");
+  REQUIRE(b.set->remove("visitor"));
+  CHECK(clean_all(b) == 1);
+  CHECK(b.f.messages() == 20'000);
+}
+
+TEST_CASE("interest sweep: just the messages stay that a consumer needs") {
+  const std::array<std::string, 6> filters{">", "k.>", "k.0.*", "k.1.*", "k.*.7", "k.2.3"};
+  for (int seed = 0; seed < std::max(10, troupe::test::rounds(20)); ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(static_cast<unsigned>(seed));
+    search_bench b(retention_policy::interest);
+    std::map<stream_seq, std::string> messages;
+    const auto is_unneeded = [&b](const auto& message) {
+      return std::ranges::none_of(b.set->all(), [&](const auto& one) {
+        return one.second.cursor().matches(message.second)
+               && one.second.needs(message.first, message.second);
+      });
+    };
+    for (int round = 0; round < 40; ++round) {
+      const std::string name = "c" + std::to_string(random() % 5);
+      if (consumer_core* const one = b.set->find(name); one == nullptr)
+        b.create(name, R"("filter_subject":")" + filters[random() % filters.size()] + '"');
+      else if (random() % 3 == 0) b.set->remove(name);
+      else if (random() % 2 == 0) b.pull(*one, 20);
+      else b.set->reset(*one, std::min(one->cursor().position() + 20, b.store().marks().next));
+      if (round % 3 == 0)
+        for (int n = 0; n < 500; ++n) {
+          const std::string subject = "k." + std::to_string(random() % 3) + "."
+                                      + std::to_string(random() % (seed % 2 == 0 ? 8 : 2000));
+          if (!b.set->takers_of(subject).empty())
+            messages.emplace(stream_seq{b.publish(subject)}, subject);
+        }
+      // The next change may meet a sweep that is under way.
+      if (random() % 2 == 0) {
+        b.f.follow(b.set->clean());
+        std::erase_if(messages, [&](const auto& message) {
+          return !b.store().contains(message.first) && is_unneeded(message);
+        });
+        continue;
+      }
+      clean_all(b);
+      std::erase_if(messages, is_unneeded);
+      REQUIRE(b.f.messages() == messages.size());
+      REQUIRE(std::ranges::all_of(
+          messages, [&](const auto& message) { return b.store().contains(message.first); }));
+    }
+  }
+}

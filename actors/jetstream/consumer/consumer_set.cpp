@@ -176,7 +176,7 @@ consumer_core& consumer_set::create(const std::string& name, consumer_config con
 }
 
 void consumer_set::update(consumer_core& consumer, consumer_config config) {
-  if (config.filters() != consumer.config().filters()) sweep();
+  if (config.filters() != consumer.config().filters()) sweep_subjects_of(consumer);
   by_filter_.remove(consumer);
   consumer.update(std::move(config), now_);
   by_filter_.add(consumer);
@@ -196,7 +196,7 @@ void consumer_set::fit_to_stream() {
 }
 
 void consumer_set::reset(consumer_core& consumer, stream_seq from) {
-  if (from > consumer.ack_floor() + 1) sweep();
+  if (from > consumer.ack_floor() + 1) sweep_subjects_of(consumer);
   consumer.reset(from);
 }
 
@@ -206,6 +206,7 @@ bool consumer_set::remove(std::string_view name) {
     host_.exclusions.forget(name);
     note_change(*consumer);
     consumer->on_deleted(now_);
+    sweep_subjects_of(*consumer);
     erase(*consumer);
   } else if (const auto at = offline_.find(name); at != offline_.end()) {
     if (log_ != nullptr) log_->remove(at->second.stored.number);
@@ -213,10 +214,10 @@ bool consumer_set::remove(std::string_view name) {
     host_.exclusions.forget(name);
     if (watcher_ != nullptr) watcher_->on_changed(at->first);
     offline_.erase(at);
+    sweep();
   } else {
     return false;
   }
-  sweep();
   return true;
 }
 
@@ -323,13 +324,19 @@ bool consumer_set::remove_if_unneeded(stream_seq seq) {
   const auto message = stream_.store().read(seq);
   if (!message) return !would_wait(message);
   subject_ = message->subject;
-  return by_filter_.is_needed(subject_, seq) || !stream_.remove_acked(seq, subject_).needs_read;
+  return by_filter_.needing(subject_, seq) != nullptr
+         || !stream_.remove_acked(seq, subject_).needs_read;
 }
 
-void consumer_set::sweep() {
+void consumer_set::sweep(std::string_view filter) {
   if (stream_.config().retention != retention_policy::interest) return;
-  sweep_from_ = {};
-  sweep_end_ = stream_.store().totals().last + 1;
+  sweep_filter_ = sweep_filter_.empty() || sweep_filter_ == filter ? filter : any_tail;
+  sweep_end_ = stream_.store().marks().next;
+}
+
+void consumer_set::sweep_subjects_of(const consumer_core& consumer) {
+  const std::vector<std::string>& filters = consumer.cursor().filters();
+  sweep(filters.size() == 1 ? std::string_view{filters.front()} : any_tail);
 }
 
 request_step consumer_set::clean() {
@@ -353,26 +360,23 @@ request_step consumer_set::retain() {
     if (--left == 0) return {outcome::again};
     if (!remove_if_unneeded(released_.front())) return {outcome::needs_read, released_.front()};
   }
-  if (sweep_from_ >= sweep_end_ || stream_.config().retention != retention_policy::interest)
-    return {};
-  if (consumers_.empty() && offline_.empty()) {
-    stream_.store().remove_before(sweep_end_).value();
-    stream_.note_removals();
+  if (!sweep_ && sweep_filter_.empty()) return {};
+  // The removal of an offline consumer begins a sweep of all messages.
+  const bool may_remove =
+      stream_.config().retention == retention_policy::interest && offline_.empty();
+  if (may_remove && !consumers_.empty()) {
+    if (!sweep_)
+      sweep_.emplace(std::exchange(sweep_filter_, {}), sweep_end_, stream_.store(), by_filter_);
+    const storage::step_result step = sweep_->advance(stream_, by_filter_, left);
+    if (step.is_done) sweep_.reset();
+    return request_step::of({step.is_done && sweep_filter_.empty(), step.needs_read});
   }
-  by_filter_.any_of({}, [this](const consumer_core* takes_all) {
-    sweep_end_ = std::min(sweep_end_, takes_all->cursor().position());
-    return false;
-  });
-  for (; left > 0; --left) {
-    const storage::search_result next = stream_.store().next(any_tail, sweep_from_, 1);
-    if (next.what != storage::search_result::outcome::found || next.sequence >= sweep_end_) {
-      sweep_end_ = {};
-      return {};
-    }
-    if (!remove_if_unneeded(next.sequence)) return {outcome::needs_read, next.sequence};
-    sweep_from_ = next.sequence + 1;
-  }
-  return {outcome::again};
+  sweep_.reset();
+  sweep_filter_.clear();
+  if (!may_remove) return {};
+  stream_.store().remove_before(sweep_end_).value();
+  stream_.note_removals();
+  return {};
 }
 
 } // namespace troupe::jetstream

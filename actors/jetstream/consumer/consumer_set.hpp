@@ -16,6 +16,7 @@
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
 #include "actors/jetstream/consumer/filter_groups.hpp"
+#include "actors/jetstream/consumer/interest_sweep.hpp"
 #include "actors/jetstream/consumer/redrive_receipts.hpp"
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
@@ -142,8 +143,8 @@ public:
   /// The purge has ended and is settled: consumers move to the first message that is left.
   void on_purged(std::string_view filter);
 
-  /// Interest may have ended for any message: clean() looks at all of them.
-  void sweep();
+  /// Interest may have ended for any message that matches the filter: clean() looks at them.
+  void sweep(std::string_view filter = any_tail);
   /// A bounded part of the removals that retention has left, and of the counts of loaded consumers.
   request_step clean();
 
@@ -153,6 +154,7 @@ private:
   void erase(consumer_core& consumer);
   void note_change(const consumer_core& consumer);
   void release(stream_seq seq);
+  void sweep_subjects_of(const consumer_core& consumer);
   request_step retain();
   /// False if the message has to be read first.
   bool remove_if_unneeded(stream_seq seq);
@@ -180,8 +182,10 @@ private:
 
   std::deque<std::string> unready_; // names
   std::deque<stream_seq> released_; // their subjects are on the disk only
-  stream_seq sweep_from_{}, sweep_end_{};
-  std::string subject_; // scratch
+  std::optional<interest_sweep> sweep_;
+  std::string sweep_filter_; // of the next sweep; empty if none is due
+  stream_seq sweep_end_{};   // of the stream, when the latest one was asked for
+  std::string subject_;      // scratch
 };
 
 } // namespace troupe::jetstream

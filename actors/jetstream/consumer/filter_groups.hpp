@@ -58,12 +58,15 @@ public:
     });
   }
 
-  /// Asks first the consumer that needed the last message: the acks of n consumers then cost O(n).
-  bool is_needed(std::string_view subject, stream_seq seq) {
+  /// Returns a consumer that needs the message, or nullptr. Asks first the one that needed the last
+  /// message: the acks of n consumers then cost O(n).
+  const consumer_core* needing(std::string_view subject, stream_seq seq) {
     for (group* one : index_.match(subject))
-      for (std::size_t left = one->members.size(); left > 0; --left, ++one->slowest)
-        if (one->members[one->slowest % one->members.size()]->needs(seq, subject)) return true;
-    return false;
+      for (std::size_t left = one->members.size(); left > 0; --left, ++one->slowest) {
+        const consumer_core* const member = one->members[one->slowest % one->members.size()];
+        if (member->needs(seq, subject)) return member;
+      }
+    return nullptr;
   }
 
   /// Calls `visit` at least for the consumers that may take a subject of the filter.
