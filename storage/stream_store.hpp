@@ -222,6 +222,13 @@ public:
   bool contains(stream_seq sequence) const;
   /// The first message at or after `from`; `marks().next` if there is none.
   stream_seq next_live(stream_seq from) const { return index_.next_live(from); }
+  /// Returns the first sequence from `from` on without a message, or `end` if that is earlier.
+  stream_seq next_gap(stream_seq from, stream_seq end) const { return index_.next_gap(from, end); }
+  /// Passes over messages without headers for about `at_most` steps, and returns where it has
+  /// stopped. Only for a store that is not paged.
+  stream_seq skip_to_headers(stream_seq from, size_t at_most) const {
+    return index_.skip_to_headers(from, at_most);
+  }
   /// The first message at or after `from` whose subject matches; at once for `>`. Otherwise it
   /// takes about `at_most` steps of a match_search, which a caller with more to find keeps for
   /// itself.

@@ -54,6 +54,39 @@ stream_seq message_index::next_live(stream_seq from) const {
   return marks.next;
 }
 
+stream_seq message_index::next_gap(stream_seq from, stream_seq end) const {
+  while (from < end) {
+    const spot at = find(from);
+    if (!at) return from;
+    const segment_index& index = at.in->index;
+    const stream_seq behind = index.sequence(index.slots() - 1) + 1;
+    if (at.in->messages == behind - index.sequence(0)) {
+      from = behind;
+      continue;
+    }
+    for (size_t slot = at.slot;
+         slot < index.slots() && from < end && index.sequence(slot) == from && index.live(slot);
+         ++slot)
+      ++from;
+  }
+  return end;
+}
+
+stream_seq message_index::skip_to_headers(stream_seq from, size_t at_most) const {
+  from = std::max(from, marks.live);
+  const uint64_t began = steps;
+  for (auto at = segment_from(from); at != segments.end(); ++at, ++steps) {
+    const segment_index& index = (*at)->index;
+    if (steps - began > at_most) return std::max(from, index.first());
+    if ((*at)->messages == 0 || !index.has_any_headers()) continue;
+    for (size_t slot = index.find_from(from), passed = 0; slot < index.slots(); ++slot) {
+      const bool is_spent = ++passed % slots_per_step == 0 && ++steps - began > at_most;
+      if (is_spent || (index.live(slot) && index.has_headers(slot))) return index.sequence(slot);
+    }
+  }
+  return marks.next;
+}
+
 stream_seq message_index::last_live() const {
   for (auto in = segments.rbegin(); in != segments.rend(); ++in) {
     if ((*in)->messages == 0) continue;

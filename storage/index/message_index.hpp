@@ -87,6 +87,12 @@ public:
   spot find(stream_seq sequence) const;
   /// The first message at or after a sequence; marks.next if there is none.
   stream_seq next_live(stream_seq from) const;
+  /// Returns the first sequence from `from` on without a message, or `end` if that is earlier.
+  /// O(1) for a segment without gaps; otherwise it visits the slots.
+  stream_seq next_gap(stream_seq from, stream_seq end) const;
+  /// Returns the first message with headers at or after `from`, or marks.next. Returns an earlier
+  /// sequence, from which to go on, after about `at_most` steps.
+  stream_seq skip_to_headers(stream_seq from, size_t at_most) const;
   /// 0 if there are no messages.
   stream_seq last_live() const;
   /// O(segments + messages of one segment).

@@ -18,9 +18,9 @@ bool is_unused_store(const stream_store& store) {
 
 /// The leader has all messages from `at` to before `end`.
 std::string compare_presence(const stream_store& store, stream_seq at, stream_seq end) {
-  for (end = std::min(end, store.marks().next); at < end; ++at)
-    if (!store.contains(at)) return removed_only_here(at);
-  return {};
+  end = std::min(end, store.marks().next);
+  const stream_seq gap = store.next_gap(at, end);
+  return gap < end ? removed_only_here(gap) : std::string();
 }
 
 result<slice_comparison> compare_sample(const stream_store& store, const message_view& theirs) {
@@ -39,9 +39,9 @@ result<slice_comparison> compare_sample(const stream_store& store, const message
 result<void> add_sample(const stream_store& store, stream_seq from, stream_seq theirs,
                         transfer_slice& slice) {
   stream_seq newest{};
-  for (stream_seq at = store.next_live(std::max(from, store.marks().live));
-       at <= theirs && at < slice.next; at = store.next_live(at + 1))
-    newest = at;
+  const stream_seq end = std::min({theirs, slice.next - 1, store.marks().next - 1}) + 1;
+  for (stream_seq at = store.next_live(from); at < end; at = store.next_live(newest + 1))
+    newest = store.next_gap(at, end) - 1;
   if (newest == stream_seq{}) return {};
   const auto sample = store.read(newest);
   if (sample) format::put_message(slice.bytes, *sample);

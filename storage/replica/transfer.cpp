@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "protocol/invariant.hpp"
 #include "storage/replica/entry_applier.hpp"
@@ -17,6 +18,8 @@ namespace {
 
 /// Messages that a slice passes on the leader, and effects or removals in one step of a follower.
 constexpr size_t most_slice_steps = 32 * 1024, most_applied_steps = 2048;
+/// So many neighbouring messages that the follower has too count as one.
+constexpr size_t present_per_step = 32;
 
 /// `progress`: where the next effect begins, and how many sequences of it are done at least.
 struct slice_progress {
@@ -85,15 +88,20 @@ result<transfer_slice> replica_files::read_slice(stream_seq from, stream_seq the
       at = live;
       continue;
     }
-    if (at > theirs) {
-      const auto message = store_.read(at);
-      if (!message && message.error().code != errc::unavailable) return message.error();
-      if (!message) {
-        slice.needs_read = at;
-        break;
-      }
-      format::put_message(slice.bytes, *message);
+    if (at <= theirs) {
+      const uint64_t reach =
+          std::min(std::min(theirs, last) + 1 - at, (most_slice_steps - steps) * present_per_step);
+      const stream_seq gap = store_.next_gap(at, at + reach);
+      steps += (gap - std::exchange(at, gap) - 1) / present_per_step;
+      continue;
     }
+    const auto message = store_.read(at);
+    if (!message && message.error().code != errc::unavailable) return message.error();
+    if (!message) {
+      slice.needs_read = at;
+      break;
+    }
+    format::put_message(slice.bytes, *message);
     ++at;
   }
   if (slice.needs_read == from) slice.bytes.clear();

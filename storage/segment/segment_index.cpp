@@ -39,6 +39,7 @@ void segment_index::push(stream_seq sequence, uint64_t offset, size_t size, bool
   }
   add(sequence, slot{offset, 0, 1, has_headers, 0, 0});
   last_record_ = slots_.size() - 1;
+  has_any_headers_ |= has_headers;
   end_ = offset + size;
 }
 

@@ -54,6 +54,8 @@ public:
 
   bool live(size_t slot) const { return slots_[slot].live; }
   bool has_headers(size_t slot) const { return slots_[slot].headers; }
+  /// Returns whether any slot has headers, also a dead one.
+  bool has_any_headers() const { return has_any_headers_; }
   uint64_t offset(size_t slot) const { return slots_[slot].offset; }
   size_t size(size_t slot) const;
 
@@ -95,7 +97,7 @@ private:
   uint64_t end_ = 0;                                // of the last record
   std::vector<std::pair<uint32_t, uint32_t>> gaps_; // slot, bytes; sorted
   std::unordered_map<uint32_t, stream_seq> far_;
-  bool sparse_ = false;
+  bool sparse_ = false, has_any_headers_ = false;
 };
 
 } // namespace troupe::storage

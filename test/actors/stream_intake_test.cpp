@@ -44,6 +44,17 @@ TEST_CASE("stream intake: a TTL counts from the publish, also after a restart", 
   CHECK(f.intake->next_due() == never);
 }
 
+TEST_CASE("stream intake: a restart reads only the messages with headers for their TTLs",
+          "[jetstream]") {
+  stream_fixture f(with_ttl);
+  for (int i = 0; i < 10'000; ++i)
+    f.core->store().append("plain", {}, {}, f.now);
+  f.publish("a", "Nats-TTL: 5");
+  f.restart(10s);
+  CHECK_FALSE(f.intake->advance(f.now, f.out));
+  CHECK(f.messages() == 10'000);
+}
+
 TEST_CASE("stream intake: the last message of a subject leaves a marker, which leaves none",
           "[jetstream]") {
   stream_fixture f([](stream_config& c) {

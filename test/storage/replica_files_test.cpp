@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "storage/files/memory_file_system.hpp"
+#include "storage/replica/comparison.hpp"
 #include "storage/replica/entry_format.hpp"
 #include "storage/replica/erasure_list.hpp"
 #include "storage/store_directory.hpp"
@@ -290,6 +291,29 @@ TEST_CASE("replica: large removals make small entries and slices") {
   CHECK(two.follower.store->totals().messages > 10'000);
   CHECK(two.transfer() < 60);
   CHECK(two.follower.content() == two.leader.content());
+}
+
+TEST_CASE("replica: a slice passes the messages of both sides from gap to gap") {
+  replica_pair two;
+  two.append(40'000);
+  REQUIRE(two.leader.store->remove(stream_seq{20'000}));
+  two.replicate();
+  REQUIRE(two.leader.store->remove(stream_seq{40'000}));
+  const stream_seq first{1}, last{40'000};
+  auto slice = *two.leader.files->read_slice(first, last, last, 1 << 20);
+  CHECK(slice.next == last + 1);
+  REQUIRE(add_sample(*two.leader.store, first, last, slice));
+  format::effect effect;
+  for (std::string_view rest = slice.bytes; !rest.empty();)
+    REQUIRE(format::take_effect(rest, effect));
+  CHECK(effect.message.sequence == stream_seq{39'999});
+  two.disk.is_cached = true;
+  const auto difference = [&] {
+    return compare_slice(*two.follower.store, slice.bytes, first, slice.next, true)->difference;
+  };
+  CHECK(difference().empty());
+  REQUIRE(two.follower.store->remove(stream_seq{30'000}));
+  CHECK(difference() == "it has removed message 30000, which the leader has");
 }
 
 TEST_CASE("replica: a lost slice is an error, not a gap") {

@@ -160,6 +160,22 @@ TEST_CASE_METHOD(searched_store, "search: the messages of a large removal are se
   CHECK(steps() == before);
 }
 
+TEST_CASE_METHOD(searched_store, "search: segments without headers are passed as a whole") {
+  std::vector<stream_seq> expected, found;
+  for (int i = 0; i < 20'000; ++i)
+    if (i % 7000 < 3) expected.push_back(store->append("a", "NATS/1.0\r\n\r\n", "", 1));
+    else if (value(add("a")) % 100 == 0) REQUIRE(store->commit_here());
+  REQUIRE(store->remove(expected.back()));
+  expected.pop_back();
+  const size_t at_most = GENERATE(1U, 1000U);
+  const uint64_t before = steps();
+  for (stream_seq at{}; (at = store->skip_to_headers(at, at_most)) < store->marks().next; ++at)
+    if (std::ranges::count(expected, at) > 0) found.push_back(at);
+    else REQUIRE(at_most == 1);
+  CHECK(found == expected);
+  CHECK(steps() - before < 200);
+}
+
 TEST_CASE_METHOD(searched_store, "search: a recent match of a wildcard spares most subjects") {
   add("old.x");
   for (int i = 0; i < 3000; ++i)

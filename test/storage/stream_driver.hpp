@@ -370,6 +370,11 @@ private:
       REQUIRE(store->messages_from(from) == model.count(">", from));
       REQUIRE(*store->messages_from(filter, from) == model.count(filter, from));
     }
+    const stream_seq from = some_sequence(), end = some_sequence();
+    stream_seq gap = from;
+    while (gap < end && model.messages.contains(gap))
+      ++gap;
+    REQUIRE(store->next_gap(from, end) == std::min(gap, end));
     const auto time = static_cast<int64_t>(pick(static_cast<uint64_t>(now_) + 2));
     REQUIRE(search([&](stream_seq) { return store->first_at(time); }) == model.first_at(time));
   }

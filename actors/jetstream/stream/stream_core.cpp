@@ -449,26 +449,26 @@ void stream_core::begin_scan() {
 
 std::optional<stream_seq> stream_core::scan() {
   for (step_budget budget; scan_ && budget;) {
-    const storage::search_result next = store_->next(any_tail, scan_->next, 1);
-    if (next.what != storage::search_result::outcome::found || next.sequence > scan_->last) {
+    const std::uint64_t steps = store_->steps();
+    const stream_seq seq = scan_->next = store_->skip_to_headers(scan_->next, items_per_step);
+    budget.spend(store_->steps() - steps);
+    if (seq > scan_->last) {
       scan_.reset();
       break;
     }
-    const auto m = store_->read(next.sequence);
-    if (!m && m.error().code != errc::malformed) return next.sequence;
+    const auto m = store_->read(seq);
+    if (would_wait(m)) return seq;
     budget.spend(m);
     if (m) {
       const publish_headers said = read_publish_headers(m->headers);
-      // A message that came after the scan began has already decided on its subject's schedule.
-      const auto of =
-          config_.allow_msg_schedules ? store_->subject(m->subject).value() : std::nullopt;
-      if (of && of->last <= scan_->last
+      // Each message replaces or stops the schedule of its subject, so only the last one counts.
+      if (config_.allow_msg_schedules && store_->last_of(m->subject) == seq
           && !schedules_.note(*m, said.schedule, scan_->last_time, zones_))
         return stream_seq{};
       if (config_.allow_msg_ttl && said.ttl.what == message_ttl::kind::seconds)
         expiry_.add_ttl(*store_, *m, said.ttl.seconds);
     }
-    scan_->next = next.sequence + 1;
+    scan_->next = seq + 1;
   }
   return std::nullopt;
 }
