@@ -158,6 +158,19 @@ TEST_CASE("dedupe table: it answers as a list of texts does") {
   }
 }
 
+TEST_CASE("id queue: a few ids share one block, and no position is given twice") {
+  id_queue queue;
+  for (int round = 0; round < 3; ++round) {
+    const std::uint64_t earlier_end = queue.end(), first = queue.push_back({});
+    CHECK(first >= earlier_end);
+    while (queue.end() < first + 100)
+      queue.push_back({});
+    CHECK(&queue[first + 99] == &queue[first] + 99);
+    while (!queue.empty())
+      queue.pop_front();
+  }
+}
+
 TEST_CASE("id index: it grows and shrinks in small, even steps, whatever the hashes") {
   constexpr std::uint32_t count = 100'000, burst = 1000;
   const std::size_t offset = GENERATE(0U, 6U, 12U);

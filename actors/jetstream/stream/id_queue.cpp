@@ -25,6 +25,8 @@ std::uint64_t id_queue::push_front(const storage::stored_id& id) {
 }
 
 std::uint64_t id_queue::push_back(const storage::stored_id& id) {
+  // The first id begins a block, so that a stream with a few ids pays for only one.
+  if (empty()) first_ = end_ = (end_ + block_ids - 1) / block_ids * block_ids;
   put(end_, id);
   return end_++;
 }
