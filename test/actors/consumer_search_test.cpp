@@ -385,6 +385,20 @@ TEST_CASE("interest sweep: a consumer that comes and goes costs nothing for the 
   CHECK(b.f.messages() == 20'000);
 }
 
+TEST_CASE("interest sweep: a published wildcard does not stand for other subjects") {
+  const std::string odd = GENERATE("k.*", "k.>");
+  search_bench b(retention_policy::interest);
+  b.create("w", R"("filter_subject":"k.a")");
+  b.create("all", R"("filter_subject":"k.>")");
+  for (int i = 0; i < 3; ++i)
+    for (const char* subject : {odd.c_str(), "k.a", "k.b"})
+      b.publish(subject);
+  REQUIRE(b.set->remove("all"));
+  clean_all(b);
+  CHECK(b.f.messages() == 3);
+  CHECK(b.pull(*b.set->find("w"), 10).size() == 3);
+}
+
 TEST_CASE("interest sweep: just the messages stay that a consumer needs") {
   const std::array<std::string, 6> filters{">", "k.>", "k.0.*", "k.1.*", "k.*.7", "k.2.3"};
   for (int seed = 0; seed < std::max(10, troupe::test::rounds(20)); ++seed) {

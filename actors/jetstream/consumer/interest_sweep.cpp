@@ -55,9 +55,12 @@ storage::step_result interest_sweep::by_subject(stream_core& stream, filter_grou
   const auto list = [&](std::string_view subject, const storage::subject_total& total) {
     const bool stays = total.messages == 1
                        && (total.last >= end_ || consumers.needing(subject, total.last) != nullptr);
-    if (!stays) subjects_.emplace_back(subject);
+    if (stays) return;
+    // A publisher may use `*` or `>` as a token. As a filter, that would find other subjects too.
+    if (has_wildcard(subject)) reads_messages_ = true;
+    else subjects_.emplace_back(subject);
   };
-  for (std::size_t used = 0; used < at_most; ++used) {
+  for (std::size_t used = 0; used < at_most && !reads_messages_; ++used) {
     if (pass_) {
       if (const auto missing = follow_subject(stream, consumers)) return {false, missing};
     } else if (!subjects_.empty()) {

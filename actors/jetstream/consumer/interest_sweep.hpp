@@ -3,7 +3,7 @@
 // A consumer needs each message of its subjects from its cursor on. The sweep therefore follows
 // each subject only up to the first such message, which takes no read: its cost is that of the
 // subjects and of the messages behind the cursors, not that of the backlog. Where there are far
-// more subjects than messages to look at, it reads those instead.
+// more subjects than messages to look at, or a subject has a wildcard, it reads the messages.
 //
 // Pure. Messages and consumers may change between the steps.
 #pragma once
