@@ -30,6 +30,19 @@ routing::interest_change change_of(const wanted_filter& filter, uint32_t weight)
 
 } // namespace
 
+std::vector<std::shared_ptr<const routing::interest_batch>>
+shard_news::take_batches(reactor_index near_place, bool whole) {
+  std::vector<std::shared_ptr<const routing::interest_batch>> batches;
+  reactor_index place = near_place;
+  for (std::vector<routing::interest_change>* changes : {&near, &distant}) {
+    if (whole || !changes->empty())
+      batches.push_back(std::make_shared<const routing::interest_batch>(
+          routing::interest_batch{place, std::move(*changes), whole}));
+    ++place;
+  }
+  return batches;
+}
+
 interest_core::interest_core(std::string account, uint64_t seed)
     : account_(std::move(account)), seed_(seed),
       index_(0, routing::shard_options{.cache = true, .has_peers = false, .hash_seed = seed}) {}

@@ -98,6 +98,11 @@ struct wanted_filter {
 /// What shards learn: of the two places that `routing::shard_actor` has for other servers.
 struct shard_news {
   std::vector<routing::interest_change> near, distant;
+
+  /// Moves the changes into a batch for each place. Leaves an empty one out, unless they are
+  /// `whole`.
+  std::vector<std::shared_ptr<const routing::interest_batch>> take_batches(reactor_index near_place,
+                                                                           bool whole);
 };
 
 class interest_core {
@@ -141,6 +146,7 @@ public:
   /// Each subscription of the result stands for a filter.
   const routing::match_result& match(std::string_view subject) { return index_.match(subject); }
   const routing::shard_core& index() const { return index_; }
+  routing::shard_core& index() { return index_; }
   const wanted_filter& filter_of(const routing::subscription& indexed) const {
     uint32_t id = 0;
     std::memcpy(&id, indexed.sid().data(), sizeof id);

@@ -155,7 +155,7 @@ void link_directory::remove_replaced(const std::string& name) {
 
 void link_directory::add_open_accounts(bool unused_too) {
   for (const routing::account_ptr& account : context_.accounts->all())
-    if (account->home() == context_.home->index() && (unused_too || account->shard_if_any(0)))
+    if (account->home() == context_.home->index() && (unused_too || account->is_open()))
       find_shard(account->name(), false);
 }
 

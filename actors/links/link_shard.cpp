@@ -56,12 +56,13 @@ observe::link_counters& counters_of(observe::account_traffic& account, link_kind
 link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account,
                        const link_context& context)
     : pinned(cfg), account_(std::move(account)), local_(account_->shard(home().index())),
-      shards_(account_->shard_handles()), exchange_(context.accounts->exchange_of(home().index())),
+      shards_(account_->peers()), exchange_(context.accounts->exchange_of(home().index())),
       latency_(exchange_ != nullptr ? exchange_->latency_with_peers() : nullptr),
       interest_(account_->name(), context.seed),
       delivery_(interest_, account_->name(), context.seed, home().index()), replies_(interest_),
       offers_(interest_, account_->name(), context.server_id), writer_(account_->name()),
-      reactors_(shards_.size()), outgoing_(shards_.size()), timer_(timer_fired, this) {
+      reactors_(shards_->links_place()), outgoing_(shards_->links_place()),
+      timer_(timer_fired, this) {
   for (size_t r = 0; r < reactors_.size(); ++r)
     reactors_[r].reactor = static_cast<reactor_index>(r);
   if (context.gateway_name.empty()) return;
@@ -72,13 +73,12 @@ link_shard::link_shard(caf::actor_config& cfg, routing::account_ptr account,
 
 link_shard::behavior_type link_shard::make_behavior() {
   return {
-      [](const routing::shard_peers_ptr&) {},
       [](const routing::account_links_ptr&) {}, // it follows the shard on its reactor
       [this](const routing::interest_batch_ptr& batch) {
         if (account_) take_interest(*batch);
       },
       [this](const routing::interest_wanted& what) {
-        if (account_) send_news(interest_.all_news(), {&shards_[what.by], 1}, true);
+        if (account_) send_all_news(what.by);
       },
       [this](const routing::delivery_batch_ptr& batch) {
         if (account_) take_batch(*batch);
@@ -88,32 +88,29 @@ link_shard::behavior_type link_shard::make_behavior() {
 
 void link_shard::open(std::function<void()> on_informed) {
   on_informed_ = std::move(on_informed);
-  awaited_reactors_ = (uint64_t{1} << shards_.size()) - 1;
   local_.count_servers_by([this](std::string_view subject) {
     const size_t peers = delivery_.plan(subject, {.receivers = kinds(source_kind::peer)}).size();
     const reach beyond{.receivers = other_servers & ~kinds(source_kind::peer)};
     return delivery_.plan(subject, beyond).empty() ? static_cast<int>(peers) : INT_MAX;
   });
-  auto peers = std::make_shared<routing::shard_peers>();
-  peers->shards = shards_;
-  peers->shards.push_back(caf::actor_cast<routing::shard_handle>(ctrl()));
-  for (const routing::shard_handle& shard : shards_) {
-    caf::anon_send(shard, routing::shard_peers_ptr(peers));
-    caf::anon_send(shard, routing::interest_wanted{static_cast<reactor_index>(shards_.size())});
-  }
+  awaited_reactors_ = account_->add_link_shard(caf::actor_cast<routing::shard_handle>(ctrl()));
+  shards_->for_each(awaited_reactors_, [this](const routing::shard_handle& shard) {
+    caf::anon_send(shard, routing::interest_wanted{shards_->links_place()});
+  });
 }
 
 void link_shard::close() {
   if (!account_) return;
   if (on_informed_) std::exchange(on_informed_, nullptr)();
   timer_.cancel();
+  cache_timer_.stop();
   count_subscriptions(0);
   local_.forget_links_watcher(this);
   local_.count_servers_by(nullptr);
   interest_.watch_leaf_interest(nullptr);
   imports_ = nullptr;
   outgoing_.clear();
-  shards_.clear();
+  shards_ = nullptr;
   account_ = nullptr;
 }
 
@@ -230,26 +227,26 @@ void link_shard::send_parked_pulls() {
   }
 }
 
-void link_shard::send_news(shard_news news, std::span<const routing::shard_handle> to, bool whole) {
-  auto place = static_cast<reactor_index>(shards_.size());
-  for (std::vector<routing::interest_change>* changes : {&news.near, &news.distant}) {
-    if (whole || !changes->empty()) {
-      const auto batch = std::make_shared<const routing::interest_batch>(
-          routing::interest_batch{place, std::move(*changes), whole});
-      for (const routing::shard_handle& shard : to) {
-        caf::anon_send(shard, batch);
-        if (shard == shards_[home().index()]) local_.expect_link_interest(batch);
-      }
-    }
-    ++place;
+void link_shard::send_news() {
+  const auto batches = interest_.take_news().take_batches(shards_->links_place(), false);
+  if (batches.empty()) return;
+  shards_->announce(batches);
+  for (const routing::interest_batch_ptr& batch : batches)
+    local_.interest().expect_from_links(batch);
+}
+
+void link_shard::send_all_news(reactor_index to) {
+  for (const auto& batch : interest_.all_news().take_batches(shards_->links_place(), true)) {
+    caf::anon_send(shards_->at(to), batch);
+    if (to == home().index()) local_.interest().expect_from_links(batch);
   }
 }
 
 /// Call before a link's message goes to the exchange. That is a call and no batch, so its answer
 /// may be published in this turn, and would overtake the interest that came before the message.
 void link_shard::share_interest() {
-  send_news(interest_.take_news(), shards_, false);
-  local_.take_link_interest();
+  send_news();
+  local_.interest().take_from_links();
 }
 
 // -- messages from this server --------------------------------------------------------------------
@@ -552,7 +549,7 @@ void link_shard::at_turn_end() {
   follow_standby();
   send_parked_pulls();
   send_imported();
-  send_news(interest_.take_news(), shards_, false);
+  send_news();
   for (size_t r = 0; r < outgoing_.size(); ++r)
     if (outgoing_[r]) send_batch(static_cast<reactor_index>(r));
   contributors_.clear();
@@ -567,7 +564,7 @@ void link_shard::count_subscriptions(int64_t now_there) {
 void link_shard::send_batch(reactor_index target) {
   routing::delivery_batch_ptr batch = std::exchange(outgoing_[target], nullptr);
   const bool is_full = home().charge_batch(target, batch->bytes());
-  caf::anon_send(shards_[target], std::move(batch));
+  caf::anon_send(shards_->at(target), std::move(batch));
   if (is_full)
     for (server_link* const link : contributors_)
       link->pause_for_link(target);

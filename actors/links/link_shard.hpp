@@ -19,6 +19,7 @@
 #include "actors/links/offer_core.hpp"
 #include "actors/links/reply_core.hpp"
 #include "actors/links/standby_core.hpp"
+#include "actors/routing/cache_timer.hpp"
 #include "actors/routing/remote_latency.hpp"
 #include "protocol/peer/gateway_reply.hpp"
 
@@ -72,7 +73,8 @@ private:
   };
 
   void take_interest(const routing::interest_batch& batch);
-  void send_news(shard_news news, std::span<const routing::shard_handle> to, bool whole);
+  void send_news();
+  void send_all_news(reactor_index to);
   void share_interest();
   void follow_standby();
   void send_parked_pulls();
@@ -98,7 +100,7 @@ private:
 
   routing::account_ptr account_; // nullptr once closed
   routing::shard_actor& local_;  // the account's shard on this reactor
-  std::vector<routing::shard_handle> shards_;
+  routing::shard_peers_ptr shards_;
   routing::exchange* const exchange_;                     // may be nullptr
   routing::remote_latency* const latency_;                // the same
   std::string cluster_hash_, server_hash_, reply_prefix_; // empty without gateways
@@ -122,6 +124,7 @@ private:
   std::function<void()> on_informed_;
   caf::strong_actor_ptr until_published_;
   int64_t counted_subscriptions_ = 0;
+  routing::cache_timer cache_timer_{home(), interest_.index()};
   timer timer_;
   nanos timer_at_{}; // while it is armed
 };

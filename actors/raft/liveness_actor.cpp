@@ -105,7 +105,7 @@ void liveness_actor::open() {
   is_open_ = true;
   bus_.subscribe(beat_filter());
   bus_.subscribe(presence_subject(network_->setup.self));
-  bus_.shard().watch_private_interest([this](const routing::interest_change& change) {
+  bus_.shard().interest().watch_private([this](const routing::interest_change& change) {
     if (!is_presence_subject(change.subject)) return;
     if (change.weight != 0) core_.on_new_route();
     have_routes_changed_ = true;
@@ -121,7 +121,7 @@ void liveness_actor::close() {
     beat last = core_.own();
     last.is_leaving = true;
     bus_.publish(beat_subject_, write_beat(with_marks(last)));
-    bus_.shard().watch_private_interest(nullptr);
+    bus_.shard().interest().watch_private(nullptr);
     bus_.close();
   }
   quit();

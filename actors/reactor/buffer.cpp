@@ -92,6 +92,7 @@ void buffer_pool::collect_returned() {
 
 uint64_t buffer_pool::large_taken() { return large_blocks_taken.load(std::memory_order_relaxed); }
 size_t buffer_pool::freed_bytes() { return bytes_freed.load(std::memory_order_relaxed); }
+void buffer_pool::note_freed(size_t bytes) { bytes_freed.fetch_add(bytes, std::memory_order_relaxed); }
 void buffer_pool::forget_freed() { bytes_freed.store(0, std::memory_order_relaxed); }
 
 size_t buffer_pool::resting_bytes() const {

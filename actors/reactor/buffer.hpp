@@ -98,6 +98,8 @@ public:
   static uint64_t large_taken();
   static size_t freed_bytes();
   static void forget_freed();
+  /// Counts other memory that was freed in bulk towards that.
+  static void note_freed(size_t bytes);
 
   /// The pool of the reactor that this thread runs now; releases there skip the stack.
   static buffer_pool* current();

@@ -6,10 +6,12 @@
 #include <algorithm>
 
 #include "actors/observe/logger.hpp"
+#include "actors/reactor/machine_port.hpp"
 #include "actors/routing/account_actor.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/indirect_subscriptions.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/rollback.hpp"
 #include "protocol/subject/transform.hpp"
 
 namespace troupe::routing {
@@ -116,49 +118,83 @@ bool account::is_abandoned_pull(std::string_view reply, reactor_index here) cons
          });
 }
 
-std::vector<shard_handle> account::shard_handles() const {
-  std::lock_guard lock(mutex_);
-  return handles_;
-}
-
 observe::account_traffic_totals account::traffic() const {
   observe::account_traffic_totals sum;
-  if (!ready_.load(std::memory_order_acquire)) return sum;
-  for (const shard_actor* shard : shards_) sum += shard->traffic();
+  if (!is_open()) return sum;
+  for (const auto& place : shards_)
+    if (const shard_actor* shard = place.load(std::memory_order_acquire)) sum += shard->traffic();
   return sum;
 }
 
-void account::spawn() {
-  std::lock_guard coming_into_being(spawn_mutex_);
-  if (ready_.load(std::memory_order_relaxed)) return;
-  account_links_ptr links = next_links();
-  driver_pool& pool = *env_->pool;
-  auto peers = std::make_shared<shard_peers>();
-  // Lazy: not resumed before a first message, so this thread may still touch them.
-  for (size_t r = 0; r < pool.size(); ++r)
-    peers->shards.push_back(spawn_pinned<shard_actor, caf::lazy_init>(
-      pool.at(static_cast<reactor_index>(r)), info_, env_->counters[r], env_->use_cache,
-      pool.size() > 1 || env_->has_routes));
-  for (const shard_handle& handle : peers->shards) {
-    auto* shard = static_cast<shard_actor*>(caf::actor_cast<caf::abstract_actor*>(handle));
-    shard->introduce(peers);
-    shard->use(env_->exchange_of(static_cast<reactor_index>(shards_.size())));
-    shard->use(links);
-    shards_.push_back(shard);
+shard_actor& account::open_shard(reactor_index r) {
+  if (shard_if_any(r) == nullptr) {
+    std::lock_guard coming_into_being(spawn_mutex_);
+    open();
+    add_shard(r);
   }
+  shard_actor& shard = *shard_if_any(r);
+  if (reactor::current() == &shard.home()) shard.open();
+  return shard;
+}
+
+shard_peers_ptr account::peers() {
+  std::lock_guard coming_into_being(spawn_mutex_);
+  open();
+  return peers_;
+}
+
+uint64_t account::add_link_shard(shard_handle shard) {
+  std::lock_guard coming_into_being(spawn_mutex_);
+  open();
+  peers_->add(peers_->links_place(), std::move(shard));
+  return peers_->reactors();
+}
+
+void account::open() {
+  if (peers_) return;
+  driver_pool& pool = *env_->pool;
+  auto peers = std::make_shared<shard_peers>(pool.size(), random_seed());
+  if (is_open()) {  // and closed again
+    peers_ = std::move(peers);
+    return peers_->end();
+  }
+  account_links_ptr links = next_links();
+  shards_ = decltype(shards_)(pool.size());
   const auto supervisor = caf::actor_cast<caf::actor>(spawn_pinned<account_actor>(
-    pool.at(home()), account_parts{name(), weak_from_this(), peers->shards, env_}));
+    pool.at(home()), account_parts{name(), weak_from_this(), peers, env_}));
   {
     std::lock_guard lock(mutex_);
     actor_ = caf::actor_cast<caf::strong_actor_ptr>(supervisor);
-    handles_ = peers->shards;
     links_ = std::move(links);
   }
+  peers_ = std::move(peers);
+  rollback undo([&] {
+    caf::anon_send_exit(supervisor, caf::exit_reason::user_shutdown);
+    peers_ = nullptr;
+  });
+  for (reactor_index r = 0; r < pool.size(); ++r)
+    if (r == home() || !peers_->shared()) add_shard(r);
+  undo.keep();
   ready_.store(true, std::memory_order_release);
   if (env_->on_spawned) env_->on_spawned(supervisor, name());
   if (dropped_) caf::anon_send(caf::actor_cast<account_handle>(supervisor), account_dropped{});
   // Somebody still had a last word: it goes nowhere, and nobody waits for these.
   if (ended_) end_actor();
+}
+
+void account::add_shard(reactor_index r) {
+  if (shards_[r].load(std::memory_order_relaxed) != nullptr) return;
+  driver_pool& pool = *env_->pool;
+  // Lazy: not resumed before a first message, so this thread may still touch it.
+  const shard_handle handle = spawn_pinned<shard_actor, caf::lazy_init>(
+    pool.at(r), info_, peers_, env_->counters[r], env_->use_cache,
+    pool.size() > 1 || env_->has_routes);
+  auto* shard = static_cast<shard_actor*>(caf::actor_cast<caf::abstract_actor*>(handle));
+  shard->use(env_->exchange_of(r));
+  shard->use(links());
+  peers_->add(r, handle);
+  shards_[r].store(shard, std::memory_order_release);
+  caf::anon_send(caf::actor_cast<account_handle>(actor()), shard_started{r});
 }
 
 void account::end() {
@@ -168,10 +204,11 @@ void account::end() {
 
 void account::close() {
   end();
-  std::vector<shard_handle> gone;
+  shard_peers_ptr gone;
   caf::strong_actor_ptr supervisor;
+  std::lock_guard coming_into_being(spawn_mutex_);
   std::lock_guard lock(mutex_);
-  gone.swap(handles_);
+  gone.swap(peers_);
   supervisor.swap(actor_);
 }
 

@@ -1,10 +1,8 @@
-// An account of the node as routing sees it: its name, its rules, its counters and one shard per
-// reactor.
+// An account of the node as routing sees it: its name, its rules, its counters and its shards.
 //
-// Shards come into being together, when a session first binds to the account, already introduced to
-// each other: a subscription made in the turn of a login is told to the others before the login is
-// confirmed. With them starts the `account_actor` that supervises them. An unused account costs its
-// name and its rules.
+// The first use opens the account: it gets its `account_actor`, and a shard on that actor's reactor.
+// Another reactor gets a shard when it uses the account, or at once if the shards copy their
+// interest (`shard_peers`). An unused account costs its name and its rules.
 //
 // Thread: any; what belongs to one reactor (its shard) is called on that reactor only. Accounts are
 // held by shared_ptr; the directory or the last reference ends the shards.
@@ -105,18 +103,23 @@ public:
   /// The directory has let go of it: other servers hear of it no more.
   void drop();
 
-  /// The account's shard on a reactor; makes all of them at the first call.
+  /// The account's shard on a reactor, which the first call makes.
   shard_actor& shard(reactor_index r) {
-    if (!ready_.load(std::memory_order_acquire)) spawn();
-    return *shards_[r];
+    shard_actor* const known = shard_if_any(r);
+    return known != nullptr && known->is_open() ? *known : open_shard(r);
   }
-  /// nullptr as long as no session was bound.
+  /// nullptr as long as that reactor has none.
   shard_actor* shard_if_any(reactor_index r) const {
-    return ready_.load(std::memory_order_acquire) ? shards_[r] : nullptr;
+    return is_open() ? shards_[r].load(std::memory_order_acquire) : nullptr;
   }
+  /// Returns whether it has an actor and shards.
+  bool is_open() const { return ready_.load(std::memory_order_acquire); }
+  /// Opens the account, and returns its shards.
+  shard_peers_ptr peers();
+  /// Gives the link shard its place. Returns the reactors whose earlier interest it has to ask for.
+  uint64_t add_link_shard(shard_handle shard);
   /// `reply` is that of a pull request from another account, whose client has left.
   bool is_abandoned_pull(std::string_view reply, reactor_index here) const;
-  std::vector<shard_handle> shard_handles() const;
 
   /// The reactor of its actor and of its link shard.
   reactor_index home() const { return env_->reactor_of(name()); }
@@ -152,7 +155,10 @@ public:
   void close();
 
 private:
-  void spawn();
+  shard_actor& open_shard(reactor_index r);
+  // These three under spawn_mutex_.
+  void open();
+  void add_shard(reactor_index r);
   account_links_ptr next_links();
   void end_actor();
 
@@ -160,7 +166,7 @@ private:
   std::shared_ptr<const shard_environment> env_;
   link_maker make_links_;
   std::mutex spawn_mutex_;    // of coming into being; other accounts are looked at under it
-  mutable std::mutex mutex_;  // of rules_, links_, actor_, handles_
+  mutable std::mutex mutex_;  // of rules_, links_, actor_
   rules_ptr rules_;
   account_links_ptr links_;
   std::atomic<bool> ready_{false};
@@ -168,8 +174,8 @@ private:
   uint64_t links_made_ = 0;               // likewise
   std::atomic<observe::wall_time> updated_{observe::wall_now()};
   caf::strong_actor_ptr actor_;
-  std::vector<shard_handle> handles_;  // by reactor
-  std::vector<shard_actor*> shards_;
+  shard_peers_ptr peers_;                          // under spawn_mutex_
+  std::vector<std::atomic<shard_actor*>> shards_;  // by reactor
   std::atomic<int64_t> connections_{0};
   std::atomic<int64_t> total_connections_{0};
   std::atomic<int64_t> elsewhere_{0};

@@ -3,7 +3,7 @@
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
-#include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "actors/reactor/mailbox_depth.hpp"
@@ -17,16 +17,15 @@ account_actor::account_actor(caf::actor_config& cfg, account_parts parts)
 
 account_actor::behavior_type account_actor::make_behavior() {
   started_ = home().now();
-  for (const shard_handle& shard : parts_.shards)
-    monitor(shard);
   if (const auto& watchers = parts_.env->watchers; !watchers.empty())
     watcher_ = caf::actor_cast<account_watcher>(watchers[home().index()].lock());
   caf::anon_send(watcher_, account_opened{parts_.account});
   return {
       [this](const account_links_ptr& links) {
-        for (const shard_handle& shard : parts_.shards)
-          caf::anon_send(shard, links);
+        parts_.shards->for_each(parts_.shards->reactors(),
+                                [&](const shard_handle& shard) { caf::anon_send(shard, links); });
       },
+      [this](const shard_started& started) { monitor(parts_.shards->at(started.on)); },
       [this](const account_dropped&) { tell_end(); },
       [this](const link_shard_started& started) {
         link_shard_ = started.shard;
@@ -36,16 +35,18 @@ account_actor::behavior_type account_actor::make_behavior() {
 }
 
 void account_actor::on_down(const caf::down_msg& down) {
-  const auto shard = std::ranges::find(parts_.shards, down.source, &shard_handle::address);
-  const bool is_of_links = shard == parts_.shards.end();
+  uint64_t left = parts_.shards->reactors();
+  const auto first = [&left] { return static_cast<reactor_index>(std::countr_zero(left)); };
+  while (left != 0 && parts_.shards->at(first()).address() != down.source)
+    left &= left - 1;
+  const bool is_of_links = left == 0;
   // The directory ends a link shard when the account was dropped, or when the node stops.
   if (is_of_links && down.reason == caf::exit_reason::user_shutdown) {
     link_shard_ = nullptr;
     return;
   }
   const std::string which =
-      is_of_links ? "link shard"
-                  : "shard on reactor " + std::to_string(shard - parts_.shards.begin());
+      is_of_links ? "link shard" : "shard on reactor " + std::to_string(first());
   quit(caf::make_error(caf::sec::runtime_error, which + ": " + system().render(down.reason)));
 }
 
@@ -56,8 +57,7 @@ void account_actor::tell_end() {
 void account_actor::on_exit() {
   tell_end();
   link_shard_ = nullptr;
-  for (const shard_handle& shard : std::exchange(parts_.shards, {}))
-    caf::anon_send_exit(shard, caf::exit_reason::user_shutdown);
+  if (const shard_peers_ptr shards = std::exchange(parts_.shards, nullptr)) shards->end();
   parts_.env = nullptr;
 }
 
@@ -66,7 +66,7 @@ observe::actor_snapshot account_actor::describe() {
     observe::actor_snapshot row;
     row.kind = kind;
     row.name = parts_.name;
-    row.state = parts_.shards.empty() ? "stopping" : "running";
+    row.state = parts_.shards ? "running" : "stopping";
     row.reactor = home().index();
     row.mailbox_depth = mailbox_depth(actor);
     row.uptime = started_ == nanos{} ? nanos{} : home().now() - started_;

@@ -12,7 +12,6 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "actors/routing/account.hpp"
 
@@ -31,18 +30,21 @@ using account_watcher =
 
 /// The configuration or the resolver has removed the account. Its sessions may still be closing.
 struct account_dropped {};
+struct shard_started {
+  reactor_index on;
+};
 struct link_shard_started {
   shard_handle shard;
 };
 
 using account_handle =
     caf::typed_actor<caf::reacts_to<account_links_ptr>, caf::reacts_to<account_dropped>,
-                     caf::reacts_to<link_shard_started>>;
+                     caf::reacts_to<shard_started>, caf::reacts_to<link_shard_started>>;
 
 struct account_parts {
   std::string name;
   std::weak_ptr<routing::account> account; // its last reference ends the actor
-  std::vector<shard_handle> shards;        // by reactor
+  shard_peers_ptr shards;
   std::shared_ptr<const shard_environment> env;
 };
 
@@ -74,4 +76,5 @@ private:
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::account_opened)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::account_ended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::account_dropped)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::shard_started)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::link_shard_started)

@@ -44,8 +44,7 @@ public:
     const auto at = pulls_.find(request);
     if (at == pulls_.end()) return false;
     const account_ptr importer = at->second.importer.lock();
-    shard_actor* shard = importer ? importer->shard_if_any(here) : nullptr;
-    return shard == nullptr || !shard->core().has_interest(at->second.reply);
+    return !importer || !importer->shard(here).core().has_interest(at->second.reply);
   }
 
 private:

@@ -28,6 +28,12 @@ bool interest_watch::remove(uint64_t id) {
   return true;
 }
 
+std::string_view interest_watch::subject_of(uint64_t id) const {
+  const auto known = ids_.find(id);
+  if (known == ids_.end()) return {};
+  return std::string_view(known->second).substr(0, known->second.find(' '));
+}
+
 void interest_watch::notify(const interest_event& event) {
   const auto watched = watched_.find(event.key);
   if (watched == watched_.end()) return;

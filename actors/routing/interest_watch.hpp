@@ -32,6 +32,8 @@ public:
   bool watches(const std::string& key) const { return watched_.contains(key); }
   uint64_t add(std::string key, callback notify);
   bool remove(uint64_t id);
+  /// Returns the subject of a registration, or nothing if there is none of that id.
+  std::string_view subject_of(uint64_t id) const;
   /// Calls all that wait for the key, in the order of registration.
   void notify(const interest_event& event);
 

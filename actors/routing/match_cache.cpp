@@ -20,7 +20,8 @@ bool is_wildcard(std::string_view token) { return token == "*" || token == ">"; 
 
 size_t cached_match::heap_bytes() const {
   return plain.capacity() * sizeof plain[0] + queues.capacity() * sizeof queues[0]
-         + members.capacity() * sizeof members[0] + remote.capacity() * sizeof remote[0];
+         + members.capacity() * sizeof members[0] + remote.capacity() * sizeof remote[0]
+         + names.capacity();
 }
 
 void cached_match::release() {
@@ -28,6 +29,7 @@ void cached_match::release() {
   std::vector<queue_match>().swap(queues);
   std::vector<subscription*>().swap(members);
   std::vector<remote_weight>().swap(remote);
+  std::vector<char>().swap(names);
 }
 
 void match_cache::activate() {
@@ -44,6 +46,7 @@ cached_match& match_cache::prepare(std::string_view subject, uint64_t hash) {
     if (s.entry == 0 || s.tag != tag_of(hash)) continue;
     if (entries_[s.entry - 1]->subject == subject) prepared_ = s.entry; // stale: fill it anew
   }
+  if (prepared_ != 0 && is_shared_) evict(hash);
   const bool in_place = prepared_ != 0;
   if (!in_place) prepared_ = unkept_ = take_entry();
   cached_match& e = *entries_[prepared_ - 1];
@@ -68,6 +71,13 @@ cached_match& match_cache::prepare(std::string_view subject, uint64_t hash) {
     e.gen_second = gens_->second[e.second];
   }
   return e;
+}
+
+/// Takes the stale result that prepare() has found out of the table.
+void match_cache::evict(uint64_t hash) {
+  slot* const set = slots_.data() + (hash & set_mask_) * ways;
+  retire(prepared_);
+  std::ranges::find(set, set + ways, std::exchange(prepared_, 0), &slot::entry)->entry = 0;
 }
 
 void match_cache::keep() {
@@ -182,25 +192,33 @@ void match_cache::moved(uint32_t& generation) {
     e->stale = true; // after 2^32 changes, numbers come again
 }
 
-void match_cache::invalidate(std::string_view filter, bool literal, uint64_t hash) {
-  if (slots_.empty()) return;
-  if (literal) {
-    for (const slot& s : set_of(hash)) {
-      if (s.entry == 0 || s.tag != tag_of(hash)) continue;
-      cached_match& e = *entries_[s.entry - 1];
-      if (e.subject == filter) e.stale = true;
-    }
-    return;
-  }
+cache_key cache_key::of(std::string_view filter, bool literal, uint64_t hash_seed) {
+  if (literal) return {hash_text(filter, hash_seed), scope::subject};
   const size_t first_end = token_end(filter, 0);
   const std::string_view first = filter.substr(0, first_end);
-  if (is_wildcard(first)) return moved(gen_all_);
+  if (is_wildcard(first)) return {};
   if (first_end < filter.size()) {
     const size_t second_end = token_end(filter, first_end + 1);
     if (!is_wildcard(filter.substr(first_end + 1, second_end - first_end - 1)))
-      return moved(gens_->second[hash_text(filter.substr(0, second_end), seed_) % second_gens]);
+      return {hash_text(filter.substr(0, second_end), hash_seed), scope::two_tokens};
   }
-  moved(gens_->first[hash_text(first, seed_) % first_gens]);
+  return {hash_text(first, hash_seed), scope::one_token};
+}
+
+void match_cache::invalidate(const cache_key& key) {
+  if (slots_.empty()) return;
+  switch (key.voids) {
+  case cache_key::scope::subject:
+    for (const slot& s : set_of(key.hash))
+      if (s.entry != 0 && s.tag == tag_of(key.hash)) entries_[s.entry - 1]->stale = true;
+    return;
+  case cache_key::scope::two_tokens:
+    return moved(gens_->second[key.hash % second_gens]);
+  case cache_key::scope::one_token:
+    return moved(gens_->first[key.hash % first_gens]);
+  case cache_key::scope::all:
+    return moved(gen_all_);
+  }
 }
 
 void match_cache::invalidate_all() { moved(gen_all_); }

@@ -42,15 +42,28 @@ struct cached_match {
   std::vector<subscription*> plain;
   std::vector<queue_match> queues;
   std::vector<subscription*> members; // of groups merged from several filters
-  std::vector<remote_weight> remote;  // likewise
+  std::vector<remote_weight> remote;  // likewise, and of all groups from shared_interest
+  std::vector<char> names;            // of groups from shared_interest
 
   size_t heap_bytes() const;
   void release();
 };
 
+/// The results that a change of one filter voids, in all caches with the same seed.
+struct cache_key {
+  enum class scope : uint8_t { subject, two_tokens, one_token, all };
+  uint64_t hash = 0; // of the subject, or of its first tokens
+  scope voids = scope::all;
+
+  static cache_key of(std::string_view filter, bool literal, uint64_t hash_seed);
+};
+
 class match_cache {
 public:
-  match_cache(bool enabled, uint64_t hash_seed) : seed_(hash_seed), enabled_(enabled) {}
+  /// `is_shared`: other threads void its results, possibly while one is in use. A void result then
+  /// leaves the table, and is not filled anew in its place.
+  match_cache(bool enabled, uint64_t hash_seed, bool is_shared)
+      : seed_(hash_seed), enabled_(enabled), is_shared_(is_shared) {}
 
   /// The valid result for `subject`, or nullptr.
   const cached_match* find(std::string_view subject, uint64_t hash) const {
@@ -71,11 +84,19 @@ public:
   bool take_recycled() { return std::exchange(recycled_, false); }
 
   /// A filter changed. Call before or after the change, but before the next find().
-  void invalidate(std::string_view filter, bool literal, uint64_t hash);
+  void invalidate(std::string_view filter, bool literal) {
+    invalidate(cache_key::of(filter, literal, seed_));
+  }
+  void invalidate(const cache_key& key);
   void invalidate_all();
   bool active() const { return !slots_.empty(); }
 
+  /// Frees all memory. No result stays valid.
+  void clear() { *this = match_cache(enabled_, seed_, is_shared_); }
+
   size_t size() const;
+  /// The number of results that hold memory, valid or not.
+  size_t entries() const { return entries_.size(); }
   size_t bytes() const;
   /// visit(const cached_match&) for every valid result in the next `places` (> 0) places of the table,
   /// which become fewer by those that were looked at. Returns where to go on, 0: that was all.
@@ -129,6 +150,7 @@ private:
   void grow();
   void insert_slot(uint32_t entry);
   slot* place_for(uint64_t hash);
+  void evict(uint64_t hash);
   bool seen_before(uint64_t hash);
   void retire(uint32_t entry);
   uint32_t take_entry();
@@ -155,6 +177,7 @@ private:
   uint32_t gen_all_ = 1;
   uint64_t seed_;
   bool enabled_;
+  bool is_shared_;
   bool recycled_ = false;
 };
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +20,10 @@ public:
   /// all others into `out`.
   void build(const subject_index& index, std::string_view subject, uint64_t hash,
              cached_match& out);
+  /// The same where `own` has only the subscriptions of reactor `self`, and `all` the announced
+  /// interest of all reactors. No span points into `all`.
+  void build(const subject_index& own, const subject_index& all, reactor_index self,
+             std::string_view subject, uint64_t hash, cached_match& out);
 
 private:
   /// Groups of one name: those of groups_ from `first` on, linked by next_.
@@ -28,6 +33,12 @@ private:
     uint32_t count;
   };
 
+  struct shared_group {
+    std::string_view name;
+    std::span<const remote_weight> weights;
+  };
+
+  void add_shared_groups(reactor_index self, cached_match& out);
   void merge_by_name(const subject_index& index);
   queue_match join(const subject_index& index, const merged_group& m, cached_match& out) const;
 
@@ -35,6 +46,8 @@ private:
   std::vector<uint32_t> next_;   // place in groups_ of the next of the same name
   std::vector<merged_group> merged_;
   uint64_t mark_ = 0;
+  std::vector<shared_group> shared_groups_; // with members elsewhere
+  subject_index::walk_scratch scratch_;
 };
 
 } // namespace troupe::routing

@@ -26,8 +26,6 @@ namespace troupe::routing {
 
 namespace {
 
-constexpr size_t interest_repeats = 5;
-
 uint64_t next_random(uint64_t& state) {
   state += 0x9e3779b97f4a7c15;
   uint64_t z = state;
@@ -44,41 +42,48 @@ uint64_t pick_below(uint64_t& state, uint64_t bound) {
 } // namespace
 
 shard_actor::shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_info> account,
-                         std::shared_ptr<observe::reactor_counters> counters, bool use_cache,
-                         bool has_peers)
+                         shard_peers_ptr peers, std::shared_ptr<observe::reactor_counters> counters,
+                         bool use_cache, bool has_peers)
     : pinned(cfg),
       core_(home().index(), shard_options{.cache = use_cache,
                                           .has_peers = has_peers,
-                                          .hash_seed = random_seed()}),
+                                          .hash_seed = random_seed(),
+                                          .shared = peers->shared()}),
       account_(std::move(account)),
       counters_(std::move(counters)),
-      outgoing_(home().pool().size()),
-      contributors_(home().pool().size()),
-      queue_targets_(home().pool().size()),
+      peers_(std::move(peers)),
       random_(random_seed()),
-      interest_budget_(interest_repeats, std::chrono::minutes(1)) {}
+      cache_timer_(home(), core_, [this](bool is_matching) { size_targets(is_matching); }) {}
 
 std::string shard_actor::label() const {
   return "Shard of account " + account_->name + " on reactor " + std::to_string(home().index());
 }
 
 shard_actor::behavior_type shard_actor::make_behavior() {
+  open();
   return {
-    [this](const shard_peers_ptr& peers) {
-      peers_ = peers;
-      const size_t places = peers->shards.size();  // the link shard may have joined
-      if (places > outgoing_.size()) {
-        outgoing_.resize(places);
-        contributors_.resize(places);
-        queue_targets_.resize(places);
-      }
-      if (core_.has_interest_changes()) publish_at_turn_end();
-    },
-    [this](const interest_batch_ptr& batch) { on_interest(*batch); },
-    [this](const interest_wanted& what) { send_all_interest(what.by); },
+    [this](const interest_batch_ptr& batch) { interest_.take(batch); },
+    [this](const interest_wanted& what) { interest_.send_all(what.by); },
     [this](const account_links_ptr& links) { use(links); },
     [this](const delivery_batch_ptr& batch) { take_batch(*batch); },
   };
+}
+
+void shard_actor::open() {
+  if (is_open_.exchange(true, std::memory_order_relaxed) || !peers_) return;
+  if (peers_->has_seen_streams()) sender().on_interest({});
+  if (shard_service* service = peers_->service(home().index())) service->on_shard_opened(account_->name);
+}
+
+void shard_actor::size_targets(bool is_matching) {
+  if (!is_matching && (outgoing_set_ | queue_target_set_) != 0) return;
+  const auto resize = [places = is_matching ? links_place_ + size_t{1} : 0](auto& by_target) {
+    by_target.resize(places);
+    by_target.shrink_to_fit();
+  };
+  resize(outgoing_);
+  resize(contributors_);
+  resize(queue_targets_);
 }
 
 void shard_actor::use(account_links_ptr links) {
@@ -94,6 +99,8 @@ void shard_actor::on_exit() {
   sender_.reset();
   has_answers_ = false;
   for (auto& batch : outgoing_) batch = nullptr;
+  outgoing_set_ = 0;
+  cache_timer_.stop();
 }
 
 subscription* shard_actor::subscribe(subscriber* owner, std::string_view subject,
@@ -345,64 +352,11 @@ void shard_actor::remove_expired() {
 
 // -- between reactors ------------------------------------------------------------------------------
 
-void shard_actor::expect_link_interest(interest_batch_ptr batch) {
-  if (peers_) expected_link_batches_.push_back(std::move(batch));
-}
-
-void shard_actor::take_link_interest() {
-  if (outgoing_.size() <= links_place_) return;  // the link shard's introduction is on its way
-  while (!expected_link_batches_.empty()) {
-    taken_link_batches_.splice(taken_link_batches_.end(), expected_link_batches_, expected_link_batches_.begin());
-    take_interest(*taken_link_batches_.back());
-  }
-}
-
-void shard_actor::on_interest(const interest_batch& batch) {
-  if (!taken_link_batches_.empty() && taken_link_batches_.front().get() == &batch)
-    return taken_link_batches_.pop_front();
-  if (!expected_link_batches_.empty() && expected_link_batches_.front().get() == &batch)
-    expected_link_batches_.pop_front();
-  take_interest(batch);
-}
-
-/// What a peer said and could not be taken over in full is asked for anew: nobody would miss the
-/// messages that half of it leaves out.
-void shard_actor::take_interest(const interest_batch& batch) {
-  try {
-    if (batch.whole) core_.forget(batch.from);
-    for (const interest_change& change : batch.changes) core_.apply(batch.from, change);
-    for (const interest_change& change : batch.changes)
-      if (is_publish_group(change.queue)) note_group_interest(change.subject, change.queue);
-    if (on_private_interest_ && batch.from >= links_place_)
-      for (const interest_change& change : batch.changes)
-        if (is_private_subject(change.subject)) on_private_interest_(change);
-  } catch (const std::exception& e) {
-    if (!ask_for_interest(batch.from, e.what())) throw;
-  }
-}
-
-bool shard_actor::ask_for_interest(reactor_index from, const char* why) {
-  counters_->failures.add(1);
-  log::error("{}: the interest of reactor {} is asked for anew: {}", label(), from, why);
-  if (!peers_ || !interest_budget_.spend(home().now())) return false;
-  core_.forget(from);
-  caf::anon_send(peers_->shards[std::min(from, links_place_)], interest_wanted{home().index()});
-  return true;
-}
-
 void shard_actor::inject_failure() {
   const auto next = static_cast<reactor_index>((home().index() + 1) % links_place_);
-  if (next == home().index() || !ask_for_interest(next, injected_failure().what()))
+  const auto nothing = std::make_shared<const interest_batch>(interest_batch{next, {}});
+  if (next == home().index() || !interest_.retry(nothing, injected_failure().what()))
     throw injected_failure();
-}
-
-void shard_actor::send_all_interest(reactor_index to) {
-  if (!peers_ || to >= peers_->shards.size()) return;
-  auto batch = std::make_shared<interest_batch>();
-  batch->from = home().index();
-  batch->changes = core_.all_local_interest();
-  batch->whole = true;
-  caf::anon_send(peers_->shards[to], interest_batch_ptr(std::move(batch)));
 }
 
 /// Left by a call that failed; the names are gone.
@@ -421,6 +375,9 @@ inline void shard_actor::note_remote_queue(reactor_index target, std::string_vie
   how.hops = std::max(how.hops, hops);
   queue_target_set_ |= uint64_t{1} << target;
 }
+
+// It travels as a queue group without a name.
+void shard_actor::pass_to(reactor_index target) { note_remote_queue(target, "", 0); }
 
 void shard_actor::forward(const message& m, uint64_t plain_targets, producer* from, bool taken) {
   const uint64_t targets = plain_targets | queue_target_set_;
@@ -453,6 +410,7 @@ void shard_actor::forward(const message& m, uint64_t plain_targets, producer* fr
 inline delivery_batch& shard_actor::batch_for(reactor_index target) {
   if (!outgoing_[target]) {
     outgoing_[target] = std::make_shared<delivery_batch>(home().index(), home().buffers());
+    outgoing_set_ |= place_bit(target);
     publish_at_turn_end();
   }
   return *outgoing_[target];
@@ -480,35 +438,26 @@ void shard_actor::publish_gathered() {
   until_published_ = nullptr;
   const busy_scope busy(*this);
   if (!expired_.empty()) remove_expired();
-  if (!peers_) return;  // the introduction is on its way; what waits here goes then
+  if (!peers_) return;
   if (sender_) sender_->at_turn_end();
   send_interest();
-  for (size_t r = 0; r < outgoing_.size(); ++r)
-    if (outgoing_[r]) send_batch(static_cast<reactor_index>(r));
-}
-
-void shard_actor::send_interest() {
-  if (!peers_ || !core_.has_interest_changes()) return;
-  auto batch = std::make_shared<interest_batch>();
-  batch->from = home().index();
-  batch->changes = core_.take_interest_changes();
-  for (size_t r = 0; r < peers_->shards.size(); ++r)
-    if (r != home().index() && !batch->changes.empty())
-      caf::anon_send(peers_->shards[r], interest_batch_ptr(batch));
+  for (uint64_t left = outgoing_set_; left != 0; left &= left - 1)
+    send_batch(static_cast<reactor_index>(std::countr_zero(left)));
 }
 
 void shard_actor::send_batch(reactor_index target) {
   delivery_batch_ptr batch = std::move(outgoing_[target]);
   outgoing_[target] = nullptr;
+  outgoing_set_ &= ~place_bit(target);
   counters_->forwarded_msgs.add(batch->messages());
   counters_->forwarded_batches.add(1);
   // What waits for another server is bounded where it waits for its socket.
   if (target >= home().pool().size()) {
     contributors_[target].clear();
-    return caf::anon_send(peers_->shards[target], std::move(batch));
+    return caf::anon_send(peers_->at(target), std::move(batch));
   }
   const bool is_full = home().charge_batch(target, batch->bytes());
-  caf::anon_send(peers_->shards[target], std::move(batch));
+  caf::anon_send(peers_->at(target), std::move(batch));
   producer_list list;
   list.swap(contributors_[target]);
   if (is_full)
@@ -561,7 +510,9 @@ inline void shard_actor::take_message(const message& m, const remote_delivery& h
 bool shard_actor::take_queues(const message& m, const match_result& r, const remote_delivery& how) {
   bool taken = false;
   for (std::string_view wanted : how.queues) {
-    if (is_publish_group(wanted)) taken |= take_stamped(r, m, wanted);
+    if (wanted.empty()) [[unlikely]]
+      taken |= give_to_service(m);
+    else if (is_publish_group(wanted)) taken |= take_stamped(r, m, wanted);
     for (const queue_match& q : r.queues) {
       if (q.name != wanted) continue;
       if (is_handover_group(q.name)) {
@@ -588,6 +539,11 @@ bool shard_actor::take_queues(const message& m, const match_result& r, const rem
     }
   }
   return taken;
+}
+
+bool shard_actor::give_to_service(const message& m) {
+  shard_service* const service = peers_ ? peers_->service(home().index()) : nullptr;
+  return service != nullptr && service->take_passed(account_->name, m);
 }
 
 void shard_actor::end_trace(message_trace& trace) {

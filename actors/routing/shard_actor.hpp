@@ -6,8 +6,8 @@
 // socket of this turn is flushed: see the causality rule in reactor.hpp.
 #pragma once
 
+#include <atomic>
 #include <functional>
-#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,60 +19,19 @@
 #include "actors/observe/snapshots.hpp"
 #include "actors/reactor/driver_pool.hpp"
 #include "actors/reactor/pinned_actor.hpp"
-#include "actors/reactor/restart_budget.hpp"
+#include "actors/routing/cache_timer.hpp"
 #include "actors/routing/delivery_batch.hpp"
+#include "actors/routing/interest_feed.hpp"
 #include "actors/routing/message.hpp"
 #include "actors/routing/shard_core.hpp"
+#include "actors/routing/shard_peers.hpp"
 #include "protocol/peer/publish_group.hpp"
 
 namespace troupe::routing {
 
 class exchange;
 class publish_sender;
-struct account_links;
 struct request_chain;
-
-struct interest_batch {
-  reactor_index from;
-  std::vector<interest_change> changes;
-  bool whole = false;  // all there is: what was said before does not count
-};
-/// A shard could not take over what another said: it wants all of it again.
-struct interest_wanted {
-  reactor_index by;
-};
-struct shard_peers;
-
-// Node-local payloads: they share memory and never leave the process.
-using interest_batch_ptr = std::shared_ptr<const interest_batch>;
-using delivery_batch_ptr = std::shared_ptr<delivery_batch>;
-using shard_peers_ptr = std::shared_ptr<const shard_peers>;
-using account_links_ptr = std::shared_ptr<const account_links>;
-
-using shard_handle = caf::typed_actor<
-  // The shards of this account on all reactors, by reactor index.
-  caf::reacts_to<shard_peers_ptr>,
-  // Another reactor's interest began, ended or changed its weight.
-  caf::reacts_to<interest_batch_ptr>,
-  caf::reacts_to<interest_wanted>,
-  // The account's imports or mappings have changed.
-  caf::reacts_to<account_links_ptr>,
-  // Messages for subscribers here.
-  caf::reacts_to<delivery_batch_ptr>>;
-
-struct shard_peers {
-  std::vector<shard_handle> shards;
-};
-
-} // namespace troupe::routing
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::interest_batch_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::interest_wanted)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::delivery_batch_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::shard_peers_ptr)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::account_links_ptr)
-
-namespace troupe::routing {
 
 /// What the shards of one account share: read by all, counters written by relaxed stores.
 struct account_info {
@@ -83,8 +42,8 @@ struct account_info {
 class shard_actor final : public pinned<shard_handle::base>, public turn_hook {
 public:
   shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_info> account,
-              std::shared_ptr<observe::reactor_counters> counters, bool use_cache,
-              bool has_peers);
+              shard_peers_ptr peers, std::shared_ptr<observe::reactor_counters> counters,
+              bool use_cache, bool has_peers);
   ~shard_actor() override;
 
   const char* name() const override { return "shard"; }
@@ -96,9 +55,10 @@ public:
     facts.name = facts.account = account_->name;
   }
 
-  /// Before anybody else knows it: the account's shards on all reactors.
-  void introduce(shard_peers_ptr peers) { peers_ = std::move(peers); }
-  /// Likewise: the exchange that carries its requests to other accounts.
+  /// Starts what follows the account to this reactor, once, before the first match. On its reactor.
+  void open();
+  bool is_open() const { return is_open_.load(std::memory_order_relaxed); }
+  /// Before anybody else knows it: the exchange that carries its requests to other accounts.
   void use(exchange* requests) { exchange_ = requests; }
   /// The account's imports and mappings from now on, unless it has newer ones.
   void use(account_links_ptr links);
@@ -108,9 +68,7 @@ public:
   /// On the account's reactor: how many other servers get a message; INT_MAX if some pass it on.
   int count_servers(std::string_view subject) const { return count_servers_ ? count_servers_(subject) : 0; }
   void count_servers_by(std::function<int(std::string_view)> count) { count_servers_ = std::move(count); }
-  /// `tell` hears when other servers begin or cease to want a private filter. It must not change
-  /// the shard. nullptr ends that.
-  void watch_private_interest(std::function<void(const interest_change&)> tell) { on_private_interest_ = std::move(tell); }
+  interest_feed& interest() { return interest_; }
   /// nullptr ends that.
   void guard_by(publish_guard* guard) { guard_ = guard; }
   /// Makes the draws for queue groups repeatable, for the simulation.
@@ -140,6 +98,11 @@ public:
   bool publish_parsed(const message& m, producer* from, const request_chain* chain = nullptr);
   /// A message that the guard has kept. Its publisher hears if nobody takes it.
   void publish_guarded(const message& m);
+  /// Sends the message that a subscriber is being given to the `shard_service` of another reactor
+  /// too, which must have a shard. It keeps its place among the other messages.
+  void pass_to(reactor_index target);
+  /// Frees a large cache soon, unless it is used again.
+  void on_last_client_left() { cache_timer_.hurry(); }
   /// Gives it to the services that the account imports.
   bool serve(const message& m, producer* from, const request_chain* chain);
   /// Where the account's mappings send a subject; nothing: it stays. Empty: to nowhere.
@@ -167,17 +130,14 @@ public:
   /// Sends what this turn gathered. Interest first.
   void at_turn_end() override;
   /// Ahead of that, where a message of another account must not overtake it.
-  void send_interest();
-  /// The link shard on this reactor names each batch that it sends to this shard.
-  void expect_link_interest(interest_batch_ptr batch);
-  /// Takes those batches ahead of their messages. Never within a match.
-  void take_link_interest();
+  void send_interest() { interest_.send(); }
 
 protected:
   behavior_type make_behavior() override;
   void on_exit() override;
 
 private:
+  friend class interest_feed;
   friend class publish_sender;
   using producer_list = std::vector<producer*>;
 
@@ -199,18 +159,16 @@ private:
   void note_remote_queue(reactor_index target, std::string_view queue, uint8_t hops);
   void forward(const message& m, uint64_t plain_targets, producer* from, bool taken);
   delivery_batch& batch_for(reactor_index target);
-  void on_interest(const interest_batch& batch);
-  void take_interest(const interest_batch& batch);
-  /// False: the budget is spent.
-  bool ask_for_interest(reactor_index from, const char* why);
-  void send_all_interest(reactor_index to);
   void take_batch(delivery_batch& batch);
   void take_message(const message& m, const remote_delivery& how);
   void forget_queue_targets();
   std::string label() const;
   bool take_queues(const message& m, const match_result& r, const remote_delivery& how);
+  bool give_to_service(const message& m);
   [[gnu::cold]] void redraw(const queue_match& q, const message& m, uint8_t hops);
   void send_batch(reactor_index target);
+
+  void size_targets(bool is_matching);
 
   publish_sender& sender();
   void note_group_interest(std::string_view subject, std::string_view queue);
@@ -230,12 +188,13 @@ private:
   std::shared_ptr<const account_links> links_;
   std::map<const void*, std::function<void()>> links_watchers_;
   std::function<int(std::string_view)> count_servers_;
-  std::function<void(const interest_change&)> on_private_interest_;
   exchange* exchange_ = nullptr;
   publish_guard* guard_ = nullptr;
+  // These three are empty, like the cache, before the first match and after an idle time.
   std::vector<delivery_batch_ptr> outgoing_;   // by target reactor
   std::vector<producer_list> contributors_;    // who filled each of them
   std::vector<remote_delivery> queue_targets_; // scratch of one publish, by reactor
+  uint64_t outgoing_set_ = 0;
   uint64_t queue_target_set_ = 0;
   std::vector<subscription*> expired_;
   bool has_answers_ = false;  // of `sender_`
@@ -248,9 +207,9 @@ private:
   } last_report_;  // one in a turn is enough
   // The links have two places behind the reactors. The second has queue members of last resort, and answers to divert.
   const reactor_index links_place_ = static_cast<reactor_index>(home().pool().size());
-  restart_budget interest_budget_;  // how often it may ask for a peer's interest anew
-  // The link shard's batches in the mailbox: first those that were taken ahead, then the others.
-  std::list<interest_batch_ptr> taken_link_batches_, expected_link_batches_;
+  interest_feed interest_{*this};
+  cache_timer cache_timer_;
+  std::atomic<bool> is_open_{false};
   std::unique_ptr<publish_sender> sender_;
   publish_stamp stamp_;
 };

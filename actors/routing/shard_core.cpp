@@ -13,19 +13,24 @@ namespace {
 // From so many on, removing together, it is cheaper to let go of all cached results at once.
 constexpr size_t removals_that_clear_the_cache = 1024;
 
+uint64_t seed_of(const shard_options& options) {
+  return options.shared ? options.shared->hash_seed() : options.hash_seed;
+}
+
 } // namespace
 
 shard_core::shard_core(reactor_index self, const shard_options& options)
-    : index_(options.hash_seed, options.has_peers), cache_(options.cache, options.hash_seed),
-      self_(self) {}
+    : shared_(options.shared), reader_(shared_ ? &shared_->add_reader() : nullptr),
+      version_(shared_ ? &shared_->version() : &version_of_no_table),
+      index_(seed_of(options), options.has_peers),
+      cache_(options.cache, seed_of(options), shared_ != nullptr), self_(self) {}
 
 shard_core::~shard_core() = default;
 
 /// Interest in exactly this filter changed: cached results of subjects it matches are void.
 void shard_core::changed(std::string_view subject, bool literal) {
-  ++epoch_;
-  if (!cache_.active()) return;
-  cache_.invalidate(subject, literal, literal ? index_.hash(subject) : 0);
+  next_epoch();
+  if (cache_.active()) cache_.invalidate(subject, literal);
 }
 
 /// Interest in a filter began or ended. Wildcard filters are never watched.
@@ -34,7 +39,7 @@ void shard_core::note_event(std::string_view subject, std::string_view queue, bo
     if (is_handover_group(queue)) queue = {};
     std::string key = interest_watch::key_of(subject, queue);
     if (watch_.watches(key))
-      events_.push_back({std::move(key), present || index_.wanted_exactly(subject, queue)});
+      events_.push_back({std::move(key), present || is_wanted_exactly(subject, queue)});
   } catch (const std::bad_alloc&) {
     events_lost_ = true;
   }
@@ -76,10 +81,7 @@ void shard_core::remove(subscription* sub, bool clear_cache) {
   try {
     if (watching || invalidating) {
       const std::string_view subject = index_.subject_view(*sub, scratch_);
-      if (invalidating) {
-        const bool literal = index_.is_literal(*sub);
-        cache_.invalidate(subject, literal, literal ? index_.hash(subject) : 0);
-      }
+      if (invalidating) cache_.invalidate(subject, index_.is_literal(*sub));
       if (watching) {
         watched = subject;
         queue = index_.queue_of(*sub);
@@ -97,7 +99,7 @@ void shard_core::remove(subscription* sub, bool clear_cache) {
 
 void shard_core::unsubscribe(subscription* sub) {
   remove(sub, false);
-  ++epoch_;
+  next_epoch();
   fire_notifications();
 }
 
@@ -115,7 +117,7 @@ void shard_core::unsubscribe_all(std::span<subscription* const> subs) {
     remove(subs[i], clear_cache);
   }
   if (clear_cache) cache_.invalidate_all();
-  ++epoch_;
+  next_epoch();
   fire_notifications();
 }
 
@@ -139,7 +141,13 @@ void shard_core::forget(reactor_index from) {
     if (!watch_.empty()) note_event(subject, queue, false);
   });
   cache_.invalidate_all();
-  ++epoch_;
+  next_epoch();
+  fire_notifications();
+}
+
+void shard_core::notice(const interest_change& change) {
+  if (watch_.empty()) return;
+  note_event(change.subject, change.queue, false);
   fire_notifications();
 }
 
@@ -168,10 +176,10 @@ std::vector<interest_change> shard_core::all_local_interest() const {
 
 /// Acks and direct gets of JetStream have subjects of their own and would miss the cache. Those of
 /// one consumer or stream share the result of a stand-in, unless a filter tells them apart.
-bool shard_core::has_stand_in(std::string_view subject, uint64_t hash) {
+bool shard_core::has_stand_in(const subject_index& filters, std::string_view subject, uint64_t hash) {
   if (stand_in_epoch_ != epoch_
       || !subject.starts_with(std::string_view(stand_in_).substr(0, stand_in_.size() - 1))) {
-    const size_t prefix = index_.deciding_prefix(subject);
+    const size_t prefix = filters.deciding_prefix(subject);
     if (prefix == 0) return false;
     stand_in_epoch_ = 0;
     stand_in_.assign(subject.substr(0, prefix)) += '>';
@@ -180,54 +188,110 @@ bool shard_core::has_stand_in(std::string_view subject, uint64_t hash) {
   bool has_empty_token = subject.back() == '.';
   for (size_t i = stand_in_.size() - 1; i < subject.size(); ++i)
     has_empty_token |= std::memcmp(&subject[i - 1], "..", 2) == 0;
-  return !has_empty_token && !index_.has_literal(subject, hash);
+  return !has_empty_token && !filters.has_literal(subject, hash);
 }
 
 /// Each request has an inbox of its own. Those of one client differ in their last token.
-bool shard_core::has_inbox_stand_in(std::string_view subject, uint64_t hash) {
+bool shard_core::has_inbox_stand_in(const subject_index& filters, std::string_view subject, uint64_t hash) {
   const std::string_view front = subject.substr(0, subject.rfind('.') + 1);
-  if (front.size() == subject.size() || index_.has_literal(subject, hash)) return false;
+  if (front.size() == subject.size() || filters.has_literal(subject, hash)) return false;
   if (inbox_epoch_ == epoch_ && inbox_stand_in_.size() == front.size() + 1 && inbox_stand_in_.starts_with(front))
     return true;
-  if (index_.may_look_at_last_token(subject)) return false;
+  if (filters.may_look_at_last_token(subject)) return false;
   inbox_epoch_ = 0;
   inbox_stand_in_.assign(front) += '*';
   inbox_epoch_ = epoch_;
   return true;
 }
 
-const match_result& shard_core::match_other(std::string_view subject) {
-  uint64_t hash = index_.hash(subject);
+[[gnu::always_inline]] inline const match_result& shard_core::remember(const cached_match& found) {
+  last_version_ = seen_version_;
+  last_subject_ = found.subject;
+  last_result_ = &found.result;
+  return found.result;
+}
+
+/// `shared`: the index of the shared table, at the version that the cache has followed.
+[[gnu::always_inline]] inline const match_result&
+shard_core::find_or_build(std::string_view subject, uint64_t hash, const subject_index* shared) {
+  // The table has this shard's filters too, once they are announced.
+  const subject_index& filters = shared != nullptr ? *shared : index_;
   const bool is_inbox = subject.starts_with("_INBOX.");
-  if (is_inbox ? has_inbox_stand_in(subject, hash) : is_one_of_many(subject) && has_stand_in(subject, hash)) {
+  if ((shared == nullptr || !index_.has_changes())
+      && (is_inbox ? has_inbox_stand_in(filters, subject, hash)
+                   : is_one_of_many(subject) && has_stand_in(filters, subject, hash))) {
     subject = is_inbox ? inbox_stand_in_ : stand_in_;
-    if (last_epoch_ == epoch_ && is_same_text(subject, last_subject_)) return *last_result_;
+    if (last_version_ != no_version && is_same_text(subject, last_subject_)) return *last_result_;
     hash = index_.hash(subject);
   }
-  const cached_match* found = cache_.find(subject, hash);
-  if (found == nullptr) {
-    ++misses_;
-    cached_match& fresh = cache_.prepare(subject, hash);
-    builder_.build(index_, subject, hash, fresh);
-    cache_.keep();
-    if (cache_.take_recycled()) ++epoch_;
-    found = &fresh;
+  if (const cached_match* found = cache_.find(subject, hash)) return remember(*found);
+  if (!is_awake_) [[unlikely]] {
+    if (wake_) wake_();
+    is_awake_ = true;
+    reviewed_matches_ = matches_ - 1;
   }
-  last_epoch_ = epoch_;
-  last_subject_ = found->subject;
-  last_result_ = &found->result;
-  return found->result;
+  ++misses_;
+  cached_match& fresh = cache_.prepare(subject, hash);
+  if (shared != nullptr) builder_.build(index_, *shared, self_, subject, hash, fresh);
+  else builder_.build(index_, subject, hash, fresh);
+  cache_.keep();
+  if (cache_.take_recycled()) ++epoch_;
+  return remember(fresh);
+}
+
+const match_result& shard_core::match_other(std::string_view subject) {
+  return shared_ ? match_shared(subject) : find_or_build(subject, index_.hash(subject), nullptr);
+}
+
+[[gnu::noinline]] const match_result& shard_core::match_shared(std::string_view subject) {
+  const uint64_t hash = index_.hash(subject);
+  // A cached subject needs no view, whose announcement is a fence.
+  if (seen_version_ == version_->load(std::memory_order_acquire) && !subject.starts_with("_INBOX.")
+      && !is_one_of_many(subject))
+    if (const cached_match* found = cache_.find(subject, hash)) return remember(*found);
+  const shared_interest::view table(*shared_, *reader_);
+  if (table.version() != seen_version_) catch_up(table);
+  return find_or_build(subject, hash, &table->index);
+}
+
+/// Voids the cached results that the table's changes since the last call concern.
+void shard_core::catch_up(const shared_interest::view& with) {
+  constexpr size_t changes_worth_a_result = 16;
+  const uint64_t behind = with->changes - seen_changes_;
+  if (behind > std::min(with->recent.size(), cache_.entries() * changes_worth_a_result)) {
+    cache_.invalidate_all();
+  } else {
+    for (uint64_t n = seen_changes_; n < with->changes; ++n)
+      cache_.invalidate(with->recent[n % shared_interest::max_recent_changes]);
+  }
+  seen_changes_ = with->changes;
+  seen_version_ = with.version();
+  next_epoch();
+}
+
+template <class F>
+void shard_core::walk_all(std::string_view subject, F&& visit) const {
+  const uint64_t hash = index_.hash(subject);
+  bool goes_on = true;
+  index_.walk(subject, hash, [&](const auto& n) { return goes_on = visit(index_, n); });
+  if (!shared_ || !goes_on) return;
+  const shared_interest::view table(*shared_, *reader_);
+  table->index.walk(subject, hash, shared_scratch_, [&](const auto& n) { return visit(table->index, n); });
+}
+
+bool shard_core::is_wanted_exactly(std::string_view subject, std::string_view queue) const {
+  return index_.wanted_exactly(subject, queue, others())
+         || (shared_ && shared_interest::view(*shared_, *reader_)->index.wanted_exactly(subject, queue, others()));
 }
 
 bool shard_core::has_interest(std::string_view subject) const {
-  const uint64_t hash = index_.hash(subject);
-  if (const cached_match* found = cache_.find(subject, hash)) return !found->result.empty();
+  if (seen_version_ == version_->load(std::memory_order_acquire))
+    if (const cached_match* found = cache_.find(subject, index_.hash(subject)))
+      return !found->result.empty();
   bool any = false;
-  index_.walk(subject, hash, [&](const subject_index::node& n) {
-    any = n.wanted_plain();
-    if (any || n.branch == 0) return !any;
-    for (uint32_t id = index_.branch_of(n).first_group; id != 0; id = index_.group_at(id).next)
-      any = any || index_.group_at(id).wanted();
+  walk_all(subject, [&](const subject_index& index, const subject_index::node& n) {
+    any = n.first_sub != 0 || (n.remote_plain & others()) != 0;
+    if (!any) index.visit_groups(n, [&](const auto& one) { any = any || one.wanted_by(others()); });
     return !any;
   });
   return any;
@@ -237,30 +301,28 @@ std::pair<size_t, size_t> shard_core::num_interest(std::string_view subject) con
   size_t plain = 0;
   size_t queue = 0;
   uint64_t remote = 0;
-  index_.walk(subject, index_.hash(subject), [&](const subject_index::node& n) {
-    plain += index_.count_plain(n);
+  walk_all(subject, [&](const subject_index& index, const subject_index::node& n) {
+    plain += index.count_plain(n);
     remote |= n.remote_plain;
-    if (n.branch == 0) return true;
-    for (uint32_t id = index_.branch_of(n).first_group; id != 0; id = index_.group_at(id).next) {
-      queue += index_.group_at(id).members.size();
-      for (const remote_weight& r : index_.group_at(id).remote)
-        queue += r.weight;
-    }
+    index.visit_groups(n, [&](const subject_index::group& one) {
+      queue += one.members.size();
+      for (const remote_weight& r : one.remote)
+        if (r.reactor != self_) queue += r.weight;
+    });
     return true;
   });
-  return {plain + static_cast<size_t>(std::popcount(remote)), queue};
+  return {plain + static_cast<size_t>(std::popcount(remote & others())), queue};
 }
 
 queue_members shard_core::members_of(std::string_view subject, std::string_view queue) const {
   queue_members all;
-  index_.walk(subject, index_.hash(subject), [&](const subject_index::node& n) {
-    if (n.branch == 0) return true;
-    for (uint32_t id = index_.branch_of(n).first_group; id != 0; id = index_.group_at(id).next) {
-      const subject_index::group& one = index_.group_at(id);
-      if (index_.queue_name(one) != queue) continue;
+  walk_all(subject, [&](const subject_index& index, const subject_index::node& n) {
+    index.visit_groups(n, [&](const subject_index::group& one) {
+      if (index.queue_name(one) != queue) return;
       all.local.insert(all.local.end(), one.members.begin(), one.members.end());
-      all.remote.insert(all.remote.end(), one.remote.begin(), one.remote.end());
-    }
+      for (const remote_weight& r : one.remote)
+        if (r.reactor != self_) all.remote.push_back(r);
+    });
     return true;
   });
   return all;
@@ -269,18 +331,37 @@ queue_members shard_core::members_of(std::string_view subject, std::string_view 
 uint64_t shard_core::register_notification(std::string_view subject, std::string_view queue,
                                            std::function<void(bool)> notify) {
   const filter_shape shape = shape_of(subject);
-  if (!shape.valid || !shape.literal || !notify) return 0;
-  const bool present = index_.wanted_exactly(subject, queue);
+  if (!shape.valid || !shape.literal || subject.find(' ') != subject.npos || !notify) return 0;
+  if (shared_) shared_->watch(subject, self_); // first, so that no change falls between
+  rollback unwatch([&] {
+    if (shared_) shared_->unwatch(subject, self_);
+  });
+  const bool present = is_wanted_exactly(subject, queue);
   std::string key = interest_watch::key_of(subject, queue);
   // Plain subscriptions and handover groups begin and end apart, under one key.
   const uint64_t id = watch_.add(std::move(key), [notify, known = present](bool now) mutable {
     if (std::exchange(known, now) != now) notify(now);
   });
+  unwatch.keep();
   notify(present);
   return id;
 }
 
-bool shard_core::clear_notification(uint64_t id) { return watch_.remove(id); }
+bool shard_core::clear_notification(uint64_t id) {
+  if (const std::string_view subject = watch_.subject_of(id); shared_ && !subject.empty())
+    shared_->unwatch(subject, self_);
+  return watch_.remove(id);
+}
+
+bool shard_core::is_cache_idle() {
+  return matches_ - std::exchange(reviewed_matches_, matches_) < std::max<size_t>(cache_.entries(), 1);
+}
+
+void shard_core::free_cache() {
+  cache_.clear();
+  is_awake_ = false;
+  next_epoch();
+}
 
 shard_stats shard_core::counts() const {
   shard_stats s;

@@ -6,12 +6,16 @@
 //
 // Parts: subject_index (the trie of filters), match_cache (results by literal subject),
 // interest_watch (callbacks when interest in a literal subject begins or ends).
+//
+// The others' interest is either copied into the index by `apply`, or read from a shared_interest.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <functional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,6 +25,7 @@
 #include "actors/routing/interest_watch.hpp"
 #include "actors/routing/match_cache.hpp"
 #include "actors/routing/result_builder.hpp"
+#include "actors/routing/shared_interest.hpp"
 #include "actors/routing/subject_index.hpp"
 #include "actors/routing/subscription.hpp"
 #include "protocol/ids.hpp"
@@ -35,6 +40,9 @@ struct shard_options {
   bool has_peers = true;
   /// Makes the hash tables unpredictable for clients. Does not change the order of any result.
   uint64_t hash_seed = 0x9e3779b97f4a7c15;
+  /// Where it reads the others' interest, with that table's seed. Its owner commits the changes
+  /// that it takes from the shard there, before the next match. nullptr: `apply` brings it.
+  std::shared_ptr<shared_interest> shared{};
 };
 
 /// Figures as the Go server's SublistStats. Fan-out is that of the cached results, and counts a
@@ -83,6 +91,9 @@ public:
   void apply(reactor_index from, std::string_view subject, std::string_view queue, uint32_t weight);
   /// A peer's shard restarted: drops all that it said.
   void forget(reactor_index from);
+  bool reads_shared_interest() const { return shared_ != nullptr; }
+  /// In place of `apply`: notifies of a change that the shared table has already.
+  void notice(const interest_change& change);
 
   bool has_interest_changes() const { return index_.has_changes(); }
   /// What peers must learn since the last call, at most `at_most` of it, in the order in which each
@@ -104,7 +115,9 @@ public:
   /// subject with an empty token matches nothing. The result is valid while epoch() is unchanged.
   [[gnu::always_inline]] const match_result& match(std::string_view subject) {
     ++matches_;
-    if (last_epoch_ == epoch_ && is_same_text(subject, last_subject_)) return *last_result_;
+    if (last_version_ == version_->load(std::memory_order_acquire)
+        && is_same_text(subject, last_subject_))
+      return *last_result_;
     return match_other(subject);
   }
   /// Changes with every mutation of the shard, and when the memory of an old result may be used
@@ -153,6 +166,16 @@ public:
   /// False if there is no such registration.
   bool clear_notification(uint64_t id);
 
+  // --- idle memory -------------------------------------------------------------------------
+
+  /// `wake` is called within the first match, and again within the first after `free_cache`.
+  void on_first_match(std::function<void()> wake) { wake_ = std::move(wake); }
+  /// Returns whether the cache had fewer matches than it has results since the last call, or
+  /// since the first match. Building those results anew then costs no more than those matches.
+  bool is_cache_idle();
+  /// Never within a match.
+  void free_cache();
+
   // --- figures -----------------------------------------------------------------------------
 
   uint64_t matches() const { return matches_; }
@@ -170,13 +193,36 @@ public:
 
 private:
   const match_result& match_other(std::string_view subject);
-  bool has_stand_in(std::string_view subject, uint64_t hash);
-  bool has_inbox_stand_in(std::string_view subject, uint64_t hash);
+  const match_result& match_shared(std::string_view subject);
+  const match_result& find_or_build(std::string_view subject, uint64_t hash, const subject_index* shared);
+  const match_result& remember(const cached_match& found);
+  void catch_up(const shared_interest::view& with);
+  bool has_stand_in(const subject_index& filters, std::string_view subject, uint64_t hash);
+  bool has_inbox_stand_in(const subject_index& filters, std::string_view subject, uint64_t hash);
+  /// Calls visit(index, node) for the matching filters of all reactors, until it returns false.
+  /// Of the nodes' remote interest only that of `others()` counts.
+  template <class F>
+  void walk_all(std::string_view subject, F&& visit) const;
+  uint64_t others() const { return ~place_bit(self_); }
+  bool is_wanted_exactly(std::string_view subject, std::string_view queue) const;
+  void next_epoch() {
+    ++epoch_;
+    last_version_ = no_version;
+  }
   void changed(std::string_view subject, bool literal);
   void remove(subscription* sub, bool clear_cache);
   void note_event(std::string_view subject, std::string_view queue, bool present);
   void fire_notifications();
 
+  static constexpr uint64_t no_version = UINT64_MAX;
+  static constexpr std::atomic<uint64_t> version_of_no_table{0};
+
+  std::shared_ptr<shared_interest> shared_;
+  shared_interest::reader* reader_;
+  const std::atomic<uint64_t>* version_; // of the shared table
+  uint64_t seen_version_ = 0;            // the cache has followed the table up to this version ...
+  uint64_t seen_changes_ = 0;            // ... which had so many changes
+  mutable subject_index::walk_scratch shared_scratch_;
   subject_index index_;
   match_cache cache_;
   result_builder builder_;
@@ -188,13 +234,16 @@ private:
   std::string inbox_stand_in_;         // likewise for the last inbox
   uint64_t inbox_epoch_ = 0;
   uint64_t epoch_ = 1;
-  uint64_t last_epoch_ = 0;
+  uint64_t last_version_ = no_version; // in which the last result is valid
   std::string_view last_subject_;
   const match_result* last_result_ = nullptr;
   uint64_t matches_ = 0;
   uint64_t misses_ = 0;
   uint64_t inserts_ = 0;
   uint64_t removes_ = 0;
+  std::function<void()> wake_;
+  uint64_t reviewed_matches_ = 0; // at the last look for an idle cache
+  bool is_awake_ = false;
   bool events_lost_ = false; // no memory to note one
   reactor_index self_;
 };

@@ -256,18 +256,18 @@ void subject_index::put_subject(uint32_t node_id, std::string& out) const {
   out.pop_back();
 }
 
-bool subject_index::split(std::string_view subject) const {
-  token_ends_.clear();
+bool subject_index::split(std::string_view subject, std::vector<uint32_t>& token_ends) {
+  token_ends.clear();
   size_t start = 0;
   const size_t size = subject.size();
   for (size_t i = 0; i < size; ++i) {
     if (subject[i] != '.') continue;
     if (i == start) return false;
-    token_ends_.push_back(static_cast<uint32_t>(i));
+    token_ends.push_back(static_cast<uint32_t>(i));
     start = i + 1;
   }
   if (start >= size) return false;
-  token_ends_.push_back(static_cast<uint32_t>(size));
+  token_ends.push_back(static_cast<uint32_t>(size));
   return true;
 }
 
@@ -449,17 +449,18 @@ bool subject_index::may_look_at_last_token(std::string_view subject) const {
   return false;
 }
 
-bool subject_index::wanted_exactly(std::string_view literal, std::string_view queue) const {
+bool subject_index::wanted_exactly(std::string_view literal, std::string_view queue,
+                                   uint64_t places) const {
   const uint32_t id = find_child(root, literal, key(root, literal));
   if (id == 0) return false;
   if (!queue.empty()) {
     const uint32_t group_id = find_group(id, queue);
-    return group_id != 0 && groups_[group_id].wanted();
+    return group_id != 0 && groups_[group_id].wanted_by(places);
   }
   const node& n = nodes_[id];
   for (uint32_t g = n.branch == 0 ? 0 : branch_of(n).first_group; g != 0; g = groups_[g].next)
-    if (groups_[g].wanted() && is_handover_group(queue_name(groups_[g]))) return true;
-  return n.wanted_plain();
+    if (groups_[g].wanted_by(places) && is_handover_group(queue_name(groups_[g]))) return true;
+  return n.first_sub != 0 || (n.remote_plain & places) != 0;
 }
 
 void subject_index::prefetch_links(const subscription* sub) const {

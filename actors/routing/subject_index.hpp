@@ -1,7 +1,7 @@
 // The filters of a shard: who subscribed to what, found by literal subject or by wildcard.
 //
 // Place in the flow: shard_core changes it and match_cache fills results from it. Owned by one
-// reactor.
+// reactor, except in shared_interest, whose readers bring their own `walk_scratch`.
 //
 // A trie, cut short: wildcards and the tokens in front of a filter's last wildcard have a node
 // each, but whatever follows the last wildcard is one node ("tail") with all its tokens as its
@@ -127,6 +127,12 @@ public:
     std::vector<remote_weight> remote;
 
     bool wanted() const { return !members.empty() || !remote.empty(); }
+    /// Returns whether it has a member here or at one of `places`.
+    bool wanted_by(uint64_t places) const {
+      for (const remote_weight& one : remote)
+        if ((places & place_bit(one.reactor)) != 0) return true;
+      return !members.empty();
+    }
   };
 
   /// A group's name, stored once per shard. The mark lets a match merge groups by name in one step.
@@ -135,6 +141,16 @@ public:
     uint32_t groups = 0; // how many use it
     uint32_t mark_place = 0;
     uint64_t mark = 0;
+  };
+
+  /// The memory of a walk: where each token ends, and the places still to visit.
+  struct walk_scratch {
+    struct frame {
+      uint32_t node;
+      uint32_t token;
+    };
+    std::vector<uint32_t> token_ends;
+    std::vector<frame> stack;
   };
 
   subject_index(uint64_t hash_seed, bool track_changes);
@@ -166,7 +182,12 @@ public:
   /// Visits the nodes whose filters match a literal subject: visit(const node&) -> bool, false ends
   /// the walk. `hash` is that of the subject. No wildcard matches within the prefix of a private subject.
   template <class F>
-  void walk(std::string_view subject, uint64_t hash, F&& visit) const;
+  void walk(std::string_view subject, uint64_t hash, F&& visit) const {
+    walk(subject, hash, scratch_, visit);
+  }
+  /// The same without a write to the index, so several threads may walk at once.
+  template <class F>
+  void walk(std::string_view subject, uint64_t hash, walk_scratch& scratch, F&& visit) const;
 
   template <class F>
   void visit_all(F&& visit) const {
@@ -198,8 +219,9 @@ public:
     return find_child(root, subject, key(root, subject_hash)) != 0;
   }
 
-  // A filter without wildcards, exactly. A handover group counts as a plain subscription.
-  bool wanted_exactly(std::string_view literal, std::string_view queue) const;
+  /// Returns whether a local subscription or one of `places` has exactly this filter, which has no
+  /// wildcards. A handover group counts as a plain subscription.
+  bool wanted_exactly(std::string_view literal, std::string_view queue, uint64_t places) const;
 
   void subject_of(const subscription& sub, std::string& out) const { put_subject(sub.node_, out); }
   bool is_literal(const subscription& sub) const {
@@ -226,6 +248,13 @@ public:
   // For those who build results from a walk.
   const branch& branch_of(const node& n) const { return branches_[n.branch]; }
   const group& group_at(uint32_t id) const { return groups_[id]; }
+  /// Calls visit(const group&) for each queue group under the node's filter.
+  template <class F>
+  void visit_groups(const node& n, F&& visit) const {
+    if (n.branch == 0) return;
+    for (uint32_t id = branch_of(n).first_group; id != 0; id = groups_[id].next)
+      visit(groups_[id]);
+  }
   name& name_of(const group& g) const { return names_[g.name]; }
   std::string_view queue_name(const group& g) const { return names_[g.name].text; }
   /// Appends the node's local plain subscriptions, in the order in which they came.
@@ -249,11 +278,6 @@ private:
   struct change_ref {
     uint32_t node;
     uint32_t group; // 0 = plain
-  };
-
-  struct frame {
-    uint32_t node;
-    uint32_t token;
   };
 
   subscription& sub_at(uint32_t id) const { return subscriptions_[id]; }
@@ -290,7 +314,7 @@ private:
   void note_all_changes();
 
   void put_subject(uint32_t node_id, std::string& out) const;
-  bool split(std::string_view subject) const;
+  static bool split(std::string_view subject, std::vector<uint32_t>& token_ends);
   template <class F>
   void visit_subs_of(const node& n, F&& visit) const;
 
@@ -308,9 +332,7 @@ private:
   uint64_t seed_;
   size_t text_bytes_ = 0; // node texts on the heap
   bool track_changes_;
-  // Scratch of walk(): where each token ends, and the places still to visit.
-  mutable std::vector<uint32_t> token_ends_;
-  mutable std::vector<frame> stack_;
+  mutable walk_scratch scratch_;
 };
 
 } // namespace troupe::routing

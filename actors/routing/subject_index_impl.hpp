@@ -7,17 +7,19 @@
 namespace troupe::routing {
 
 template <class F>
-void subject_index::walk(std::string_view subject, uint64_t subject_hash, F&& visit) const {
-  if (nodes_[root].branch == 0 || !split(subject)) return;
-  stack_.clear();
+void subject_index::walk(std::string_view subject, uint64_t subject_hash, walk_scratch& scratch,
+                         F&& visit) const {
+  auto& [token_ends, stack] = scratch;
+  if (nodes_[root].branch == 0 || !split(subject, token_ends)) return;
+  stack.clear();
   uint32_t node_id = root;
   uint32_t token = 0;
   const uint32_t wildcards_from = is_private_subject(subject) ? private_prefix_tokens : 0;
   for (;;) {
     const node& here = nodes_[node_id];
     const branch& b = branches_[here.branch];
-    const uint32_t start = token == 0 ? 0 : token_ends_[token - 1] + 1;
-    const bool last = token + 1 == token_ends_.size();
+    const uint32_t start = token == 0 ? 0 : token_ends[token - 1] + 1;
+    const bool last = token + 1 == token_ends.size();
     if (b.any_tail != 0 && token >= wildcards_from && !visit(std::as_const(nodes_[b.any_tail])))
       return;
     // All that is left as one text. Children that only lead on are no tails, unless one token is.
@@ -33,11 +35,11 @@ void subject_index::walk(std::string_view subject, uint64_t subject_hash, F&& vi
       if (last) {
         if (!visit(any)) return;
       } else if (any.branch != 0 && branches_[any.branch].children() != 0) {
-        stack_.push_back({b.any_token, token + 1});
+        stack.push_back({b.any_token, token + 1});
       }
     }
     if (!last && b.inner_children != 0) {
-      const std::string_view text = subject.substr(start, token_ends_[token] - start);
+      const std::string_view text = subject.substr(start, token_ends[token] - start);
       const uint32_t found = find_child(node_id, text, key(node_id, text));
       if (found != 0 && nodes_[found].branch != 0
           && branches_[nodes_[found].branch].children() != 0) {
@@ -46,10 +48,10 @@ void subject_index::walk(std::string_view subject, uint64_t subject_hash, F&& vi
         continue;
       }
     }
-    if (stack_.empty()) return;
-    node_id = stack_.back().node;
-    token = stack_.back().token;
-    stack_.pop_back();
+    if (stack.empty()) return;
+    node_id = stack.back().node;
+    token = stack.back().token;
+    stack.pop_back();
   }
 }
 

@@ -118,4 +118,14 @@ struct interest_change {
   friend bool operator==(const interest_change&, const interest_change&) = default;
 };
 
+/// The changes that one reactor, or one place of the links, announces together.
+struct interest_batch {
+  reactor_index from;
+  std::vector<interest_change> changes;
+  bool whole = false; // all there is: what was said before does not count
+};
+
+/// The bit of a reactor, or of a place of the links, in a set of them.
+constexpr uint64_t place_bit(reactor_index place) { return uint64_t{1} << place; }
+
 } // namespace troupe::routing

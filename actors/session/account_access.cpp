@@ -31,6 +31,7 @@ void account_access::enter() {
 void account_access::leave() {
   if (!std::exchange(is_counted_, false)) return;
   account_->leave();
+  if (account_->connections() == 0) shard_->on_last_client_left();
   if (session_events* events = client_.hub().node().events.get())
     events->account_changed(*account_);
 }

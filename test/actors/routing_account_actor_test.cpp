@@ -47,7 +47,7 @@ TEST_CASE("account actor: the end of a shard ends it with that reason, and the o
   bool has_other_ended = false;
   account->actor()->get()->attach_functor([&](const caf::error& e) { why = f.sys.render(e); });
   f.shard(0, "A").attach_functor([&] { has_other_ended = true; });
-  caf::anon_send_exit(account->shard_handles().at(1), caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(account->peers()->at(1), caf::exit_reason::user_shutdown);
   f.turn_all();
   CHECK_THAT(why, ContainsSubstring("shard on reactor 1: "));
   CHECK(has_other_ended);

@@ -205,7 +205,9 @@ public:
 /// A shard and its model, changed together; each step() returns what went wrong or nothing.
 class pair_of_shards {
 public:
-  explicit pair_of_shards(bool cache = true) : shard(0, cache) {}
+  /// With a `table`, the others' interest is there and not in the shard.
+  explicit pair_of_shards(bool cache = true, const std::shared_ptr<shared_interest>& table = nullptr)
+      : shard(0, shard_options{.cache = cache, .shared = table}), table_(table) {}
   // The model's registrations name `this`.
   pair_of_shards(const pair_of_shards&) = delete;
   pair_of_shards& operator=(const pair_of_shards&) = delete;
@@ -247,18 +249,24 @@ public:
   }
   std::string apply(reactor_index from, const std::string& subject, const std::string& queue,
                     uint32_t weight) {
-    shard.apply(from, {subject, queue, weight});
+    if (!table_) shard.apply(from, {subject, queue, weight});
+    else if (from != shard.self()) commit(from, {{subject, queue, weight}});
     if (from != shard.self() && from < max_reactors && is_filter(subject))
       expected.set_remote(from, {subject, queue}, weight);
     return check_notifications();
   }
   std::string forget(reactor_index from) {
-    shard.forget(from);
+    std::vector<interest_change> ends;
+    for (const auto& [key, weight] : expected.remote[from])
+      ends.push_back({key.first, key.second, 0});
+    if (table_) commit(from, std::move(ends));
+    else shard.forget(from);
     expected.remote.erase(from);
     return check_notifications();
   }
   std::string take_changes(size_t at_most) {
     const auto changes = shard.take_interest_changes(at_most);
+    if (table_) commit(shard.self(), changes);
     if (changes.size() > at_most) return "more changes than asked for";
     for (const interest_change& c : changes)
       if (!peer.learn(c)) return "superfluous change of " + c.subject;
@@ -352,6 +360,13 @@ private:
     std::string subject;
   };
 
+  void commit(reactor_index from, std::vector<interest_change> changes) {
+    const auto batch = std::make_shared<const interest_batch>(interest_batch{from, std::move(changes)});
+    if ((table_->commit({&batch, 1}) & place_bit(shard.self())) != 0 && from != shard.self())
+      for (const interest_change& one : batch->changes)
+        shard.notice(one);
+  }
+
   std::string check_notifications() {
     for (const auto& [key, state] : watched_) {
       if (state.flips != 0) return "notified twice of the same: " + key.first;
@@ -360,6 +375,7 @@ private:
     return {};
   }
 
+  std::shared_ptr<shared_interest> table_;
   int owner_ = 0;
   std::map<filter_key, watch_state> watched_;
   std::map<filter_key, std::vector<uint64_t>> watch_ids_;

@@ -16,7 +16,8 @@ namespace {
 
 class random_steps {
 public:
-  random_steps(uint32_t seed, bool cache) : random_(seed), pair_(cache) {}
+  random_steps(uint32_t seed, bool cache, bool shares)
+      : random_(seed), pair_(cache, shares ? std::make_shared<shared_interest>(seed) : nullptr) {}
 
   pair_of_shards& pair() { return pair_; }
 
@@ -89,9 +90,9 @@ private:
   pair_of_shards pair_;
 };
 
-void run(uint32_t seed, bool cache, int steps) {
+void run(uint32_t seed, bool cache, int steps, bool shares = false) {
   INFO("seed " << seed << ", cache " << cache);
-  random_steps run(seed, cache);
+  random_steps run(seed, cache, shares);
   for (int i = 0; i < steps; ++i) {
     const std::string bad = run.step();
     if (bad.empty()) continue;
@@ -112,6 +113,11 @@ TEST_CASE("a shard does what a linear scan does, whatever the order of changes")
 TEST_CASE("a shard without a cache does what a linear scan does") {
   for (uint32_t seed = 100; seed < uint32_t(100 + troupe::test::rounds(4)); ++seed)
     run(seed, false, 4000);
+}
+
+TEST_CASE("a shard that reads shared interest does what a linear scan does") {
+  for (uint32_t seed = 200; seed < uint32_t(200 + troupe::test::rounds(8)); ++seed)
+    run(seed, seed % 4 != 0, 3500, true);
 }
 
 TEST_CASE("two shards that tell each other their changes know each other's interest") {

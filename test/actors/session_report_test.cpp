@@ -247,7 +247,7 @@ TEST_CASE("hub report: tells how many messages wait for a shard", "[session][rep
   f.shard(0);
   auto pending = f.self->request(f.hub, caf::infinite, describe_query{});
   for (int i = 0; i < 3; ++i)
-    caf::anon_send(f.accounts->get("$G")->shard_handles().at(0),
+    caf::anon_send(f.accounts->get("$G")->peers()->at(0),
                    routing::interest_batch_ptr(std::make_shared<routing::interest_batch>()));
   f.turn_all();
   actor_report_ptr described;

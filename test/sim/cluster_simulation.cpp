@@ -34,7 +34,8 @@ std::string cluster_block(size_t node, const std::vector<size_t>& routes, const 
 }
 
 cluster_simulation::cluster_simulation(caf::actor_system& actors, uint64_t seed, unsigned reactors)
-    : simulated_machine(seed), system(actors), reactor_count(reactors),
+    : simulated_machine(seed), system(actors),
+      reactor_count(reactors != 0 ? reactors : (seed % 3 == 0 ? 4 : 2)),
       compression(below(8) == 0 ? "s2_fast" : "off"), actors_before_(actors.registry().running()),
       is_traced_(std::getenv("CLUSTER_TRACE") != nullptr) {
   is_logged = is_traced_;

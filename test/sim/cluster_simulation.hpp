@@ -27,7 +27,9 @@ std::string cluster_block(size_t node, const std::vector<size_t>& routes, const 
 
 class cluster_simulation final : public simulated_machine {
 public:
-  cluster_simulation(caf::actor_system& actors, uint64_t seed, unsigned reactors = 2);
+  /// Without a number of reactors, each third seed has four, whose shards share their interest, and
+  /// the others have two.
+  cluster_simulation(caf::actor_system& actors, uint64_t seed, unsigned reactors = 0);
   ~cluster_simulation() override { shut_down(); }
 
   /// Returns the server's number. `config` is the text of its file, without the accounts.

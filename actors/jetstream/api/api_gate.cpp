@@ -88,20 +88,28 @@ void api_gate::serve(const routing::account_ptr& account, std::shared_ptr<api_co
   served_account& served = accounts_[account->name()];
   served.defers_to_leaf = defers_to_leaf;
   served.counters = std::move(counters);
-  routing::shard_actor& shard = account->shard(home_.index());
+  if (!served.account) served.account = account;
+  served.account->peers()->service(home_.index()) = this;
+  if (served.account->shard_if_any(home_.index()) != nullptr) subscribe(served);
+}
+
+void api_gate::on_shard_opened(const std::string& account) { subscribe(accounts_.at(account)); }
+
+void api_gate::subscribe(served_account& served) {
+  routing::account& in = *served.account;
+  routing::shard_actor& shard = in.shard(home_.index());
   const auto keep = [&served](routing::subscription* sub) {
     if (sub != nullptr) served.subscriptions.push_back(sub);
   };
-  if (is_clustered() && (served.counters || account->is_system())
+  if (is_clustered() && (served.counters || in.is_system())
       && !std::exchange(served.takes_forwarded, true)) {
     const raft::node_id self = front_.identity().node;
-    keep(shard.subscribe_private(this, forward_subject(self), {}, account->name()));
-    keep(shard.subscribe_private(this, answer_subject(self, home_.index(), "*"), {},
-                                 account->name()));
+    if (in.home() == home_.index())
+      keep(shard.subscribe_private(this, forward_subject(self), {}, in.name()));
+    keep(shard.subscribe_private(this, answer_subject(self, home_.index(), "*"), {}, in.name()));
   }
-  if (served.account) return;
-  served.account = account;
-  std::ranges::for_each(subscribe_to_api(served), keep);
+  if (!std::exchange(served.is_subscribed, true))
+    std::ranges::for_each(subscribe_to_api(served), keep);
 }
 
 std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_account& served) {
@@ -122,7 +130,7 @@ std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_acco
 
 void api_gate::set_extra_weight(std::size_t weight) {
   for (auto& [name, served] : accounts_)
-    if (!served.defers_to_leaf) weigh(served, weight);
+    if (served.is_subscribed && !served.defers_to_leaf) weigh(served, weight);
 }
 
 void api_gate::weigh(served_account& in, std::size_t extra) {
@@ -137,8 +145,11 @@ bool api_gate::is_clustered() const { return front_.identity().node != raft::nod
 void api_gate::forget(const std::string& account) {
   const auto gone = accounts_.extract(account);
   if (!gone) return;
-  weigh(gone.mapped(), 0);
-  gone.mapped().account->shard(home_.index()).unsubscribe_all(gone.mapped().subscriptions);
+  served_account& served = gone.mapped();
+  served.account->peers()->service(home_.index()) = nullptr;
+  if (!served.is_subscribed) return;
+  weigh(served, 0);
+  served.account->shard(home_.index()).unsubscribe_all(served.subscriptions);
 }
 
 void api_gate::close() {
@@ -181,6 +192,7 @@ void api_gate::attach(const std::string& account, const std::string& stream, api
   if (at == accounts_.end()) return;
   at->second.streams.erase(stream);
   if (target == nullptr) return;
+  if (!at->second.slices) at->second.slices = std::make_shared<call_slices>();
   target->share_slices(at->second.slices);
   at->second.streams[stream] = target;
 }
@@ -209,26 +221,49 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
   // the client's account, and is the one to answer.
   if (in.is_system() && m.producer.is_remote() && find_header(m.headers(), "Nats-Request-Info"))
     return true;
-  if (m.subject.starts_with(raft::subject_prefix))
-    return is_answer_subject(m.subject) ? take_answer(served, m)
-           : in.is_system()             ? take_detoured(served, m)
-                                        : take_forwarded(served, m);
+  if (m.subject.starts_with(raft::subject_prefix)) return take_private(served, m);
   // In a group, an untaken request would visit each further gate.
   if (served.defers_to_leaf && (m.producer.is_remote() || in.leafs() + in.leafs_elsewhere() > 0))
     return is_clustered();
+  if (!is_clustered() && &front_.gate_of(m.producer) != this) return false;
   const api_subject what = parse_api_subject(m.subject);
-  const bool is_origin = is_clustered() || &front_.gate_of(m.producer) == this;
   request_route route;
-  if (is_origin
-      && (what.call == api_call::stream_snapshot || what.call == api_call::stream_restore
-          || has_interest(in, audit_subject)))
+  if (what.call == api_call::stream_snapshot || what.call == api_call::stream_restore
+      || has_interest(in, audit_subject))
     route.requester = remember_requester(in.name(), m);
-  const bool acts = is_served_by_stream(what.call) && !is_clustered()
-                        ? &front_.gate_of(in.name(), what.stream) == this
-                        : is_origin;
-  if (!acts || is_served_elsewhere(served, m)) return false;
+  if (is_served_elsewhere(served, m)) return false;
   ++sub.delivered;
-  admit({served.account,
+  if (!is_clustered() && is_served_by_stream(what.call)
+      && passes_on(served, in.name(), what.stream))
+    return false;
+  take_request(served, m, std::move(route));
+  return true;
+}
+
+bool api_gate::passes_on(const served_account& in, const std::string& account,
+                         std::string_view stream) const {
+  const reactor_index there = front_.gate_of(account, stream).home().index();
+  if (there == home_.index()) return false;
+  in.account->shard(there);
+  in.account->shard(home_.index()).pass_to(there);
+  return true;
+}
+
+bool api_gate::take_passed(const std::string& account, const routing::message& m) {
+  const served_account& served = accounts_.at(account);
+  if (m.subject.starts_with(raft::subject_prefix)) return take_private(served, m);
+  take_request(served, m, {});
+  return true;
+}
+
+bool api_gate::take_private(const served_account& in, const routing::message& m) {
+  if (is_answer_subject(m.subject)) return take_answer(in, m);
+  return in.account->is_system() ? take_detoured(in, m) : take_forwarded(in, m);
+}
+
+void api_gate::take_request(const served_account& in, const routing::message& m,
+                            request_route route) {
+  admit({in.account,
          std::string(m.subject),
          std::string(m.reply),
          {},
@@ -236,11 +271,11 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
          m.producer,
          std::move(route)},
         m.headers(), m.payload.substr(m.headers().size()));
-  return true;
 }
 
 bool api_gate::take_from_operator(api_request request) {
   if (!accounts_.contains(request.account->name())) return false;
+  request.account->shard(home_.index()); // this gate then subscribes to the answers of other nodes
   request.route.sender = request_sender::command;
   const std::string headers = std::exchange(request.headers, {});
   const std::string body = std::exchange(request.body, {});
@@ -348,7 +383,7 @@ void api_gate::send_answer(const api_request& request, std::string_view payload,
 bool api_gate::take_forwarded(const served_account& in, const routing::message& m) {
   auto asked = decode_forwarded(m.payload);
   if (!asked || !m.producer.is_remote()
-      || &front_.gate_of(in.account->name(), parse_api_subject(asked->subject).stream) != this)
+      || passes_on(in, in.account->name(), parse_api_subject(asked->subject).stream))
     return false;
   dispatch(request_of(in, std::move(*asked), m, std::string(m.reply)));
   return true;
@@ -375,7 +410,7 @@ bool api_gate::take_detoured(const served_account& system, const routing::messag
   auto asked = detour ? decode_forwarded(detour->request) : std::nullopt;
   if (!asked || !m.producer.is_remote()) return false;
   const api_subject what = parse_api_subject(asked->subject);
-  if (&front_.gate_of(detour->account, what.stream) != this) return false;
+  if (passes_on(system, detour->account, what.stream)) return false;
   const api_call call = what.call;
   const auto outer = std::make_shared<const api_request>(api_request{system.account,
                                                                      asked->subject,
@@ -395,6 +430,7 @@ bool api_gate::take_detoured(const served_account& system, const routing::messag
     front_.respond(outer, error_response(call, make_api_error(api_errc::cluster_not_avail)));
     return true;
   }
+  in->second.account->shard(home_.index()).send_interest(); // in the answer, if the shard is new
   // The sender has chosen this node for those; for the others it only knows that it is near.
   const bool is_for_here =
       call == api_call::stream_restore || asked->purpose == request_purpose::last_resort;

@@ -1,9 +1,9 @@
 // The entrance of JetStream's API on one reactor.
 //
-// Every reactor's gate subscribes to the API, and exactly one acts on a request. For a call that a
-// stream serves, this is the gate on the stream's reactor: it knows within the same match whether
-// the stream is attached, and the request stays behind the client's earlier publishes. For all
-// other calls it is the gate on the publisher's reactor. MSG.NEXT and DIRECT.GET bypass the gates.
+// A gate subscribes to an account's API once its reactor has a shard of that account. The gate on
+// the publisher's reactor takes a request. It passes a call that a stream serves to the gate on the
+// stream's reactor, within the match: that gate knows whether the stream is attached, and the
+// request stays behind the client's earlier publishes. MSG.NEXT and DIRECT.GET bypass the gates.
 //
 // On a node that can join a cluster the gates are members of a queue group, so a request enters at
 // one gate of one node. That gate passes it to the stream's gate behind the turn's batches, and
@@ -47,7 +47,9 @@ struct api_advisory {
   std::string requester{};                       // that description, if another node has made it
 };
 
-class api_gate final : public routing::subscriber, private turn_hook {
+class api_gate final : public routing::subscriber,
+                       private routing::shard_service,
+                       private turn_hook {
 public:
   api_gate(api_front& front, reactor& home, client_id id);
 
@@ -56,7 +58,7 @@ public:
   routing::internal_client& client() const { return *client_.direct; }
   reactor& home() const { return home_; }
 
-  /// Subscribes in the account. `counters`: nullptr for an account without JetStream.
+  /// Answers in the account from now on. `counters`: nullptr for an account without JetStream.
   void serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters);
   void forget(const std::string& account);
   void close();
@@ -98,13 +100,14 @@ private:
     std::shared_ptr<api_counters> counters;
     std::vector<routing::subscription*> subscriptions;       // their sid is the account's name
     std::vector<std::vector<routing::subscription*>> extras; // for each unit of extra weight
+    bool is_subscribed = false;
     bool takes_forwarded = false;
     /// Its JetStream may be across a leaf connection. The gates join `local_gate_group`, or
     /// they would take that side's requests. The client's node refuses while there is no such
     /// connection.
     bool defers_to_leaf = false;
     std::map<std::string, api_target*, std::less<>> streams;
-    std::shared_ptr<call_slices> slices = std::make_shared<call_slices>();
+    std::shared_ptr<call_slices> slices; // from the first stream on
   };
 
   /// Leave right after the match that has brought them, before the next message.
@@ -120,7 +123,15 @@ private:
     std::vector<answer> all;
   };
 
+  void on_shard_opened(const std::string& account) override;
+  bool take_passed(const std::string& account, const routing::message& m) override;
   void at_turn_end() override;
+  void subscribe(served_account& served);
+  /// Within a match: passes the message to the stream's gate. Returns false if this is that gate.
+  bool passes_on(const served_account& in, const std::string& account,
+                 std::string_view stream) const;
+  bool take_private(const served_account& in, const routing::message& m);
+  void take_request(const served_account& in, const routing::message& m, request_route route);
   bool has_interest(routing::account& in, std::string_view subject) const;
   bool is_clustered() const;
   bool is_served_elsewhere(const served_account& served, const routing::message& m) const;
