@@ -129,6 +129,14 @@ function(troupe_sanitized_wire_tests)
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
     troupe_after_go_server(${name} ${path})
   endforeach()
+  foreach(module IN LISTS TROUPE_REACTORS16_${sanitizer})
+    set(name ${TROUPE_TEST_PREFIX}wire.reactors16.${module})
+    add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe>
+                                  -m test_${module} --reactors 16)
+    set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
+                         ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
+    troupe_after_go_server(${name} ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_${module}.py)
+  endforeach()
 endfunction()
 
 # For wire.disk_faults. It is preloaded, and so has no sanitizer of its own.

@@ -28,6 +28,14 @@ foreach(name IN LISTS replicated)
   troupe_after_go_server(wire.replicated.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()
 
+foreach(name IN LISTS TROUPE_REACTORS16)
+  add_test(NAME wire.reactors16.${name}
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_${name} --reactors 16)
+  set_tests_properties(wire.reactors16.${name} PROPERTIES
+                       TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+  troupe_after_go_server(wire.reactors16.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
+endforeach()
+
 # The Go programs that only --all needs, built outside of their tests' time limits.
 add_test(NAME wire.admin_tools_build WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   COMMAND ${Python3_EXECUTABLE} -B -c "from harness import peer; exit(0 if peer.nsc_tool() and peer.nats_top() else 77)")

@@ -12,7 +12,7 @@ from .mqtt import (
     DISCONNECT, PINGREQ, PINGRESP, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, SUBSCRIBE, MqttClient, ack_packet, mqtt_port, packet,
 )
 from .replica_case import ON, Caller, ReplicaCase
-from .server import DEADLINE, is_troupe, patience, server_binary, wait_until
+from .server import DEADLINE, is_troupe, patience, server_binary, wait_until, wanted_reactors
 from .status_case import problems
 
 STORE, RETAINED = "$MQTT_store", "$MQTT_rmsgs"
@@ -243,7 +243,7 @@ class OnThreeNodes(MqttClusterCase):
     """Clients connect `here` and `there`; `interrupt` kills the third node, the store's leader."""
 
     def configured(self, options="", more=""):
-        return ON + block(f'js_api_timeout: "{2 * DEADLINE:g}s"\n{options}') + f"reactors: 2\n{more}\n"
+        return ON + block(f'js_api_timeout: "{2 * DEADLINE:g}s"\n{options}') + f"reactors: {wanted_reactors() or 2}\n{more}\n"
 
     def begin(self, options="", more=""):
         self.enterContext(patience(3 * DEADLINE))

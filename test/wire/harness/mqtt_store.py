@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 from .jetstream import Asker
 from .mqtt import DISCONNECT, NO_RETAINED, PUBACK, MqttCase, mqtt_config, packet, publish_packet, troupe_only
-from .server import Server, wait_until
+from .server import Server, wait_until, wanted_reactors
 from .status_case import metric
 
 STORE, RETAINED = "$MQTT_store", "$MQTT_rmsgs"
@@ -66,7 +66,7 @@ class StoreCase(MqttCase):
     @classmethod
     def store_config(cls, folder):
         streams = "" if cls.jetstream is None else f'jetstream {{ store_dir: "{folder}"\n{cls.jetstream} }}\n'
-        return mqtt_config(cls.block, f"reactors: 2\n{streams}{cls.more}")
+        return mqtt_config(cls.block, f"reactors: {wanted_reactors() or 2}\n{streams}{cls.more}")
 
     @classmethod
     def setUpClass(cls):

@@ -40,6 +40,11 @@ def build_note(binary=None):
     return "".join(re.findall(r" \(quick build[^)]*\)", version))
 
 
+def wanted_reactors():
+    """The number that `run --reactors` has given, or 0."""
+    return int(os.environ.get("WIRE_REACTORS", "0"))
+
+
 def server_binary():
     path = os.environ.get("NATS_SERVER_BIN", "")
     if not path:
@@ -86,6 +91,8 @@ class Server:
         self.log_path = os.path.join(self.dir, "server.log")
         self.monitor_port = None
         argv = [self.binary]
+        if config is None and wanted_reactors() and "-c" not in args:
+            config = ""
         if config is not None:
             self.config_path = self.write("server.conf", config)
             argv += ["-c", self.config_path]
@@ -122,6 +129,8 @@ class Server:
     def write(self, name, text):
         if name.endswith(".conf"):
             secrets.learn_config(text)
+        if name == "server.conf" and wanted_reactors() and "reactors:" not in text and is_troupe(self.binary):
+            text += f"\nreactors: {wanted_reactors()}\n"
         path = os.path.join(self.dir, name)
         with open(path, "w", encoding="utf-8") as f:
             f.write(text)
