@@ -192,6 +192,26 @@ class Failover(LossCase):
         wait_until(lambda: [a.api(f"STREAM.INFO.{name}")["state"]["last_seq"] for name in ("MIRROR", "COPY")] == [last] * 2, "the copies")
         self.assertTrue(a.bodies() == a.bodies("MIRROR") == a.bodies("COPY"))
 
+    def test_a_watcher_goes_on_after_a_handover_and_sees_a_gap_after_a_kill(self) -> None:
+        self.form()
+        via = self.stream()
+        a, pushed = self.at(via), self.reader(via, "push")
+        a.consumer(durable_name="", deliver_subject="push", ack_policy="none", ack_wait=0, mem_storage=True, num_replicas=1)
+
+        def deliveries(count: int) -> list[tuple[int, int]]:
+            for _ in range(count):
+                a.store("s.a")
+            return [(one.seq, one.consumer_seq) for one in pushed.take(count)]
+
+        self.assertEqual(deliveries(5), [(n, n) for n in range(1, 6)])
+        self.lead(leader := self.others(via)[0])
+        self.assertEqual(deliveries(5), [(n, n) for n in range(6, 11)])
+        self.kill(leader)
+        a.store("s.a")
+        again = pushed.take(4)  # the leader has logged its first two deliveries
+        self.assertEqual([one.seq for one in again], [8, 9, 10, 11])
+        self.assertGreater(again[0].consumer_seq, 11)
+
     def test_the_catalog_outlives_the_meta_leader(self) -> None:
         nodes = self.form()
         self.stream("A")

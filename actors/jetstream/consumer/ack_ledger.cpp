@@ -56,6 +56,18 @@ void ack_ledger::deliver_without_ack(stream_seq seq) {
   if (log_ != nullptr) log_->acked_up_to(number_, seq, delivered_.consumer);
 }
 
+void ack_ledger::deliver_unsaved(stream_seq seq) {
+  shown_floor_ = floor_ = delivered_ = {consumer_seq{value(delivered_.consumer) + 1}, seq};
+  if (delivered_.consumer < reserved_) return;
+  reserved_ = consumer_seq{value(delivered_.consumer) + reserved_deliveries};
+  if (log_ != nullptr) log_->acked_up_to(number_, seq, reserved_);
+}
+
+void ack_ledger::save() {
+  reserved_ = {};
+  if (log_ != nullptr) log_->reset(number_, state());
+}
+
 void ack_ledger::restart_wait(message m, std::int64_t time) {
   pending_.restart(m.stream, time, m.deliveries);
   if (log_ != nullptr)
@@ -119,7 +131,7 @@ void ack_ledger::reset(stream_seq seq) {
   exhausted_.clear();
   held_.clear();
   shown_floor_ = floor_ = delivered_ = {consumer_seq{}, seq};
-  if (log_ != nullptr) log_->reset(number_, state());
+  save();
 }
 
 } // namespace troupe::jetstream

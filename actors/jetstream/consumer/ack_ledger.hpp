@@ -19,6 +19,7 @@ namespace troupe::jetstream {
 class ack_ledger {
 public:
   using message = pending_table::message;
+  static constexpr std::uint64_t reserved_deliveries = 1024;
 
   /// `log` is nullptr for a consumer that is not stored.
   ack_ledger(storage::consumer_log* log, storage::consumer_number number,
@@ -44,6 +45,13 @@ public:
 
   void deliver(stream_seq seq, std::uint32_t deliveries, std::int64_t now);
   void deliver_without_ack(stream_seq seq);
+  /// Delivers without an ack, and logs only one in `reserved_deliveries`. The log then has an earlier
+  /// stream sequence and a consumer sequence that was never sent. A successor therefore omits no
+  /// message, and its client sees a gap.
+  void deliver_unsaved(stream_seq seq);
+  bool is_saved() const { return reserved_ == storage::consumer_seq{}; }
+  /// Logs the exact position, after `deliver_unsaved`.
+  void save();
   /// A pending message counts as delivered at `time`.
   void restart_wait(message m, std::int64_t time);
   void exhaust(message m);
@@ -66,6 +74,7 @@ private:
   storage::consumer_number number_;
   const stream_clock& clock_;
   storage::consumer_position delivered_, floor_, shown_floor_;
+  storage::consumer_seq reserved_{}; // in the log, above all that were sent; 0: the log is exact
   pending_table pending_;
   std::map<stream_seq, message> exhausted_, held_;
 };

@@ -441,6 +441,7 @@ bool consumer_core::on_time(std::int64_t now) {
   if (pin_.until <= steady_now) unpin("timeout", now);
   if (paused_until_ != 0 && paused_until_ <= now)
     events(now).paused(api_time::at(std::exchange(paused_until_, 0)));
+  if (saves_at_ <= steady_now) save_position();
   if (bound_) on_push_time(steady_now);
   return is_in_use(steady_now);
 }
@@ -486,6 +487,7 @@ std::int64_t consumer_core::next_deadline(std::int64_t now) const {
   if (bound_ && config_.idle_heartbeat > 0ns)
     next = std::min({next, later_by(last_heartbeat_, config_.idle_heartbeat), burst_ends_});
   if (letters_) next = std::min(next, letters_->next_deadline());
+  if (!ledger_.is_saved()) next = std::min(next, saves_at_);
   next = host_.clock.wall(next);
   const std::int64_t resumes = std::max(paused_until_, host_.clock.wall(paced_until_));
   return resumes > now ? std::min(next, resumes) : next;

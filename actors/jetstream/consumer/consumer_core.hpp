@@ -131,6 +131,8 @@ public:
   void reset(stream_seq from);
   void unpin(std::string_view reason, std::int64_t now);
   void on_deleted(std::int64_t now);
+  /// Logs the exact position of a watcher, if the log lacks it.
+  void save_position();
   void drop_requests() { pulls_.clear(); }
   void end_requests(const status_line& why) { pulls_.end_all(why); }
 
@@ -193,6 +195,9 @@ private:
   void seek(stream_seq from);
   bool may_deliver(std::int64_t now) const;
   bool has_most_pending() const;
+  /// Returns whether this is an ordered consumer of a replicated stream, which its client recreates
+  /// at a gap.
+  bool is_watcher() const;
   /// These three return nothing if the next message may follow.
   std::optional<delivery_step> deliver_next(delivery_sink& out, std::int64_t& budget,
                                             std::int64_t now);
@@ -247,6 +252,7 @@ private:
   // Steady times, as are those of the ledger, the requests and the pace.
   std::int64_t last_use_, last_heartbeat_ = 0, last_sweep_ = 0, paced_until_ = 0;
   std::int64_t burst_ends_ = never;
+  std::int64_t saves_at_ = INT64_MIN; // a watcher does not log the deliveries before this time
 };
 
 } // namespace troupe::jetstream

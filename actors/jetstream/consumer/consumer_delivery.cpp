@@ -16,6 +16,8 @@ using step = delivery_step::outcome;
 
 /// Under the ack policy `flow_control`, acks wait this long for more deliveries.
 constexpr std::chrono::seconds burst_patience{1};
+/// A watcher's position is logged once it has had no delivery for this long.
+constexpr std::chrono::seconds watcher_pause{30};
 
 } // namespace
 
@@ -27,6 +29,18 @@ bool consumer_core::may_deliver(std::int64_t now) const {
 bool consumer_core::has_most_pending() const {
   return config_.max_ack_pending > 0
          && std::cmp_greater_equal(ledger_.pending().size(), config_.max_ack_pending);
+}
+
+bool consumer_core::is_watcher() const {
+  return config_.ack == ack_policy::none && config_.mem_storage && host_.settings.logs_all
+         && !config_.is_durable() && !config_.direct;
+}
+
+void consumer_core::save_position() {
+  if (ledger_.is_saved()) return;
+  ledger_.save();
+  std::int64_t logged = 0;
+  host_.activities.note(number_, activity::delivery, logged, last_delivery_);
 }
 
 delivery_step consumer_core::deliver(delivery_sink& out, std::int64_t& budget, std::int64_t now) {
@@ -192,11 +206,15 @@ void consumer_core::note_delivery(stream_seq seq, std::int64_t stored_at, std::u
                                   std::int64_t bytes, std::int64_t now) {
   untaken_ = {};
   const std::int64_t steady_now = steady(now);
-  host_.activities.note(number_, activity::delivery, last_delivery_, now);
+  const bool is_saved = steady_now >= saves_at_;
+  if (is_watcher()) saves_at_ = later_by(steady_now, watcher_pause);
+  if (is_saved) host_.activities.note(number_, activity::delivery, last_delivery_, now);
+  else last_delivery_ = now;
   last_use_ = last_heartbeat_ = steady_now;
   if (deliveries == 1) pass(seq);
   if (config_.ack == ack_policy::none) {
-    ledger_.deliver_without_ack(seq);
+    if (is_saved) ledger_.deliver_without_ack(seq);
+    else ledger_.deliver_unsaved(seq);
     host_.release(seq);
   } else {
     ledger_.deliver(seq, deliveries, steady(undelayed_start(now)));

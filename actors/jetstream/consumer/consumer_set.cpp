@@ -240,6 +240,11 @@ void consumer_set::end_requests(const status_line& why) {
     consumer.end_requests(why);
 }
 
+void consumer_set::save_positions() {
+  for (auto& [name, consumer] : consumers_)
+    consumer.save_position();
+}
+
 void consumer_set::drop_requests() {
   for (auto& [name, consumer] : consumers_)
     consumer.drop_requests();

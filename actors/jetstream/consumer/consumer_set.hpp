@@ -132,6 +132,8 @@ public:
   void end_requests(const status_line& why);
   /// Without a status: they go on elsewhere.
   void drop_requests();
+  /// Logs the exact positions of watchers, for a successor.
+  void save_positions();
 
   /// Takes one step towards an exact info. It is done once the consumer is ready, and counts no
   /// message before `front` that is gone.

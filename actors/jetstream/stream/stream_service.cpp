@@ -107,6 +107,7 @@ void stream_service::close_tenant() {
 
 void stream_service::save_progress() {
   sources_->checkpoint(never);
+  consumers_->save_positions();
   if (tenant_) tenant_->flush();
 }
 
