@@ -12,6 +12,8 @@ from harness.status_case import problems
 
 # Size, group, fields and kind of the record that has the log's parts retired 30 s later.
 RETIREMENT = re.compile(rb"\0{4}.{8}\0{24}\x06\0\0\0", re.DOTALL)
+# Kind, detail and flags of a checkpoint, and the start of its three voters.
+CHECKPOINT = re.compile(rb"\x04[\0-\x0f]\0\0\x03")
 
 
 def files(node: Node, pattern: str) -> list[pathlib.Path]:
@@ -95,6 +97,28 @@ class NodeLog(ReplicaCase):
         wait_until(lambda: "S': this replica has copied" in self.late.server.log(), "the transfer")
         self.assertNotIn(b"secret", content(self.late, "streams/*/*.seg"))
         wait_until(lambda: RETIREMENT.search(content(self.late, "log/*.log")), "the order to retire the log")
+
+    def test_small_writes_get_no_checkpoint_and_return_from_the_log(self) -> None:
+        names = [f"Q{n}" for n in range(10)]
+        for name in names:
+            self.stream(name)
+            self.await_current(name)
+        before = len(CHECKPOINT.findall(content(self.late, "log/*.log")))
+        self.assertGreaterEqual(before, len(names))
+        empty = {path: path.read_bytes() for node in self.cluster.nodes for path in files(node, "streams/*/*.seg")
+                 if b"three" not in path.read_bytes()}
+        for name in names:
+            self.a.store(f"{name.lower()}.a", name)
+        self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})["success"])
+        wait_until(lambda: RETIREMENT.search(content(self.late, "log/*.log")), "the checkpoint of the erasure, a second later")
+        self.assertLess(len(CHECKPOINT.findall(content(self.late, "log/*.log"))), before + len(names) / 2)
+        self.cluster.kill()
+        for path, synced in empty.items():  # as a power cut would
+            path.write_bytes(synced)
+        self.cluster.start()
+        for name in names:
+            self.assertEqual(self.at(self.late).bodies(name), {1: name.encode()})
+        self.assertNotIn("damaged", self.cluster.log())
 
     def test_sequences_go_on_beyond_63_bits(self) -> None:
         self.assertTrue(self.a.api("STREAM.PURGE.S", {"seq": 2**63 - 1})["success"])

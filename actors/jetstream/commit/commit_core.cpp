@@ -7,7 +7,7 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::chrono::milliseconds log_delay{20}, gathered_log_delay{50};
+constexpr std::chrono::milliseconds log_delay{20};
 constexpr std::chrono::seconds background_sync{1}, rest_after{1}, retry_full_after{1};
 /// A write of the extent takes three system calls, which a busy stream should not pay for each job.
 constexpr std::chrono::seconds extent_interval{1};
@@ -23,7 +23,7 @@ bool has_come(commit_core::nanos& due, commit_core::nanos now) {
 } // namespace
 
 void commit_core::touch_log(nanos now) {
-  const nanos delay = policy_.gathers_bytes > 0 ? gathered_log_delay : log_delay;
+  const nanos delay = policy_.gathers_bytes > 0 ? lag_.write_delay : nanos{log_delay};
   if (log_ != nullptr) log_at_ = std::min(log_at_, now + delay);
   rest_at_ = now + rest_after; // readers have buffers too
 }
@@ -38,7 +38,8 @@ void commit_core::flush() {
 void commit_core::shrink() {
   store_.shrink();
   if (log_ == nullptr) return;
-  log_->shrink(store_.totals().messages == 0);
+  shrinks_log_ = true;
+  if (store_.totals().messages == 0) want_log();
   log_at_ = nanos::min();
 }
 
@@ -47,10 +48,23 @@ bool commit_core::gathers(nanos now) const {
          && store_.totals().unwritten < taken_bytes_ + policy_.gathers_bytes;
 }
 
+commit_core::nanos commit_core::sync_due() const {
+  return sync_at_ == nanos::min() ? sync_at_ : std::max(sync_at_, lag_.sync_from);
+}
+
+std::shared_ptr<storage::consumer_job> commit_core::take_log_job(bool syncs, bool is_deferred) {
+  using durability = storage::stream_store::durability;
+  is_log_wanted_ = false;
+  const bool is_empty = store_.totals().messages == 0;
+  if ((is_empty || !is_deferred) && std::exchange(shrinks_log_, false)) log_->shrink(is_empty);
+  return log_->take_job(syncs ? durability::now : durability::later);
+}
+
 std::optional<commit_unit> commit_core::take_unit(nanos now) {
   using durability = storage::stream_store::durability;
   if (gathers(now)) return std::nullopt;
-  const bool retries = has_come(retry_at_, now), syncs = has_come(sync_at_, now);
+  const bool retries = has_come(retry_at_, now), syncs = now >= sync_due();
+  if (syncs) sync_at_ = nanos::max();
   const bool rests = has_come(rest_at_, now);
   const bool is_awaited = std::exchange(is_log_tied_, false) || !after_consumers().empty();
   const bool is_durable = policy_.sync_interval == nanos{} && !policy_.answers_at_once;
@@ -65,11 +79,13 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
   commit_unit unit;
   unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
   if (unit.messages) taken_bytes_ += unit.messages->bytes();
-  const bool writes_log = has_come(log_at_, now) || is_awaited || syncs || retries;
-  if (log_ != nullptr && writes_log)
-    unit.consumers = log_->take_job(syncs_log ? durability::now : durability::later);
+  const bool is_deferred = !syncs && now < lag_.sync_from, is_log_due = has_come(log_at_, now);
+  const bool writes_log =
+      (is_log_due && (is_log_wanted_ || !is_deferred)) || is_awaited || syncs || retries;
+  if (log_ != nullptr && writes_log) unit.consumers = take_log_job(syncs_log, is_deferred);
   if (unit.messages && (!rests || unit.messages->last() > committed_)) rest_at_ = now + rest_after;
-  if ((unit.messages && !syncs_messages) || (unit.consumers && !syncs_log)) {
+  if ((unit.messages && !syncs_messages) || (unit.consumers && !syncs_log)
+      || (is_log_due && !writes_log)) {
     const nanos interval =
         policy_.sync_interval > nanos{} ? policy_.sync_interval : background_sync;
     sync_at_ = std::min(sync_at_, now + std::min<nanos>(interval, longest_sync_interval));
@@ -118,7 +134,7 @@ held_answers commit_core::give_up() {
 }
 
 commit_core::nanos commit_core::next_due() const {
-  return std::min({log_at_, sync_at_, rest_at_, retry_at_});
+  return std::min({log_at_, sync_due(), rest_at_, retry_at_});
 }
 
 } // namespace troupe::jetstream

@@ -28,6 +28,14 @@ public:
     std::uint64_t gathers_bytes = 0;
   };
 
+  /// How far the files of a replica may lag behind the node's log.
+  struct lag {
+    nanos write_delay = std::chrono::milliseconds{50};
+    /// Only `sync` and `flush` bring a sync before this time. The consumer log is not even written
+    /// until then, unless `want_log` asks for it.
+    nanos sync_from = nanos::min();
+  };
+
   /// `log` is nullptr for a stream in memory.
   commit_core(storage::stream_store& store, storage::consumer_log* log, policy how)
       : store_(store), log_(log), policy_(how), committed_(store.totals().last) {}
@@ -38,6 +46,10 @@ public:
   void touch_readers(nanos now) override;
   void tie_log() override { is_log_tied_ = true; }
   void set_policy(policy how) { policy_ = how; }
+  /// For a policy that gathers bytes.
+  void set_lag(lag allowed) { lag_ = allowed; }
+  /// The next write that `touch_log` has asked for includes the consumer log.
+  void want_log() { is_log_wanted_ = true; }
   /// The next unit writes and syncs everything.
   void sync() { sync_at_ = nanos::min(); }
   /// The next unit is the last: it writes and syncs everything.
@@ -70,19 +82,22 @@ public:
 
 private:
   bool gathers(nanos now) const;
+  nanos sync_due() const;
+  std::shared_ptr<storage::consumer_job> take_log_job(bool syncs, bool is_deferred);
   void release(held_answers answers);
 
   storage::stream_store& store_;
   nanos extent_at_ = nanos::min(); // needs no timer: a rest or a sync follows each job
   storage::consumer_log* log_;
   policy policy_;
+  lag lag_;
   answers_by_job after_messages_, after_consumers_;
   held_answers ready_, refused_;
   bool is_log_full_ = false;
   stream_seq committed_;
   std::uint64_t taken_ = 0, finished_ = 0, synced_ = 0;
   std::uint64_t taken_bytes_ = 0; // of messages, in unfinished units
-  bool is_log_tied_ = false;
+  bool is_log_tied_ = false, is_log_wanted_ = false, shrinks_log_ = false;
   nanos log_at_ = nanos::max(), sync_at_ = nanos::max(), rest_at_ = nanos::max(),
         retry_at_ = nanos::max();
 };

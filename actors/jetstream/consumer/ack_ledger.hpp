@@ -45,9 +45,9 @@ public:
 
   void deliver(stream_seq seq, std::uint32_t deliveries, std::int64_t now);
   void deliver_without_ack(stream_seq seq);
-  /// Delivers without an ack, and logs only one in `reserved_deliveries`. The log then has an earlier
-  /// stream sequence and a consumer sequence that was never sent. A successor therefore omits no
-  /// message, and its client sees a gap.
+  /// Delivers without an ack, and logs only one in `reserved_deliveries`. The log then has an
+  /// earlier stream sequence and a consumer sequence that was never sent. A successor therefore
+  /// omits no message, and its client sees a gap.
   void deliver_unsaved(stream_seq seq);
   bool is_saved() const { return reserved_ == storage::consumer_seq{}; }
   /// Logs the exact position, after `deliver_unsaved`.

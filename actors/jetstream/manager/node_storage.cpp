@@ -62,6 +62,9 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
         std::min(options.part_bytes,
                  static_cast<std::size_t>(std::max(max_storage / parts_in_limit, smallest_part)));
   if (node.setup.log_part_bytes != 0) options.part_bytes = node.setup.log_part_bytes;
+  deferral_limits& deferral = node.disk_space.deferral = node.setup.deferral;
+  deferral.max_bytes = std::min(
+      deferral.max_bytes, static_cast<std::int64_t>(options.part_bytes * options.parts_kept / 4));
   options.on_damage = [watch = node.watch](const std::string& finding) {
     log::warn("JetStream: an entry of the log cannot be read: {}", finding);
     watch->on_quarantined();

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 
+#include "actors/jetstream/space/deferral_limits.hpp"
 #include "storage/disk_reserve.hpp"
 #include "storage/journal.hpp"
 #include "storage/stream_store.hpp"
@@ -22,6 +23,7 @@ struct storage_setup {
   std::uint64_t spare_step_bytes = storage::disk_reserve::usual_step_bytes;
   std::uint64_t log_part_bytes = 0;       // of the replicas' log; 0: by `max_file` and the volume
   std::function<bool()> withholds_page{}; // see store_options
+  deferral_limits deferral{};             // a small log lowers its bytes
 };
 
 } // namespace troupe::jetstream

@@ -116,12 +116,13 @@ bool replica_repair::verify(std::int64_t occasion) {
   return !scrubber_.is_in_round() && !is_reported_ && !scrubbed_damage_;
 }
 
-void replica_repair::scrub(bool is_serving) {
+void replica_repair::scrub(replica_follower& follower, bool is_serving) {
   if (scrubbed_damage_) {
     if (!is_serving || now() >= scrubbed_damage_->second) begin(hole_kind::messages);
     return s_.alarm.not_after(scrubbed_damage_->second);
   }
   if (const auto check = scrubber_.take(s_.core.store(), now())) {
+    follower.end_deferral(); // a check reads only the synced part
     const auto then = [this, check, opening = opening_] {
       scrubber_.on_checked(check->has_verdict(), now());
       if (check->has_verdict()) report_.on_scrubbed(check->bytes());
@@ -241,7 +242,7 @@ void replica_repair::write_flaw() {
 void replica_repair::advance(replica_follower& follower, storage::replica_files& files,
                              bool is_serving) {
   if (is_working_ || order_) return;
-  if (!is_reported_) return scrub(is_serving);
+  if (!is_reported_) return scrub(follower, is_serving);
   if (follower.has_hole() && !member_.needs_transfer()
       && (hole_ == hole_kind::messages || member_.is_leader()))
     sweep(follower, files);

@@ -66,7 +66,7 @@ private:
   bool apply_removals(storage::replica_files& files);
   void await_read(stream_seq missing);
   void close(const replica_follower& follower);
-  void scrub(bool is_serving);
+  void scrub(replica_follower& follower, bool is_serving);
   void ask(const std::optional<addressed_request>& request, nanos again_at);
   patch_peers peers() const;
   /// `then` is left out if the files are given up meanwhile.

@@ -110,12 +110,50 @@ result<void> replica_follower::apply_entries(raft::log_index republished) {
 }
 
 void replica_follower::on_entry(std::size_t bytes) {
-  p_.commits.touch_log(p_.turns.home().now());
   has_erasure_ = p_.files.take_erasure() || has_erasure_;
+  defer(bytes);
+  // After a kill, the newest mark in the files tells which entries are committed.
+  const storage::file_marks marks = p_.files.marks();
+  if (marks.consumers.index > marks.messages.index) p_.commits.want_log();
+  p_.commits.touch_log(p_.turns.home().now());
   unsynced_bytes_ += bytes;
   const std::size_t most = p_.member.has_log() ? checkpoint_after_bytes(p_.core.usage().server())
                                                : checkpoint_in_memory_after_bytes;
   if (unsynced_bytes_ > most) p_.commits.sync();
+}
+
+// The lag of the files.
+
+void replica_follower::set_urgent(bool is_urgent) {
+  is_urgent_ = is_urgent || has_erasure_ || has_hole() || !p_.member.has_log()
+               || p_.member.needs_transfer() || (p_.disk.volume && p_.disk.volume->is_short());
+  write_delay_ = p_.disk.deferral.write_delay(
+      is_urgent_ ? 0 : p_.disk.writers.load(std::memory_order_relaxed));
+  if (is_urgent_ && deferral_.bytes() > 0) deferral_.end();
+  deferral_.on_time(p_.turns.home().now());
+  apply_lag();
+}
+
+void replica_follower::defer(std::size_t bytes) {
+  if (has_erasure_) set_urgent(true);
+  if (is_urgent_) return end_deferral();
+  std::int64_t budget = p_.disk.deferral.max_bytes;
+  // The log cannot free the space of these entries.
+  if (p_.disk.volume) budget = std::min(budget, p_.disk.volume->room() / 64);
+  deferral_.on_entry(static_cast<std::int64_t>(bytes),
+                     budget - p_.disk.deferred.load(std::memory_order_relaxed),
+                     p_.turns.home().now());
+  apply_lag();
+}
+
+void replica_follower::end_deferral() {
+  deferral_.end();
+  apply_lag();
+}
+
+void replica_follower::apply_lag() {
+  deferred_.set(static_cast<std::uint64_t>(deferral_.bytes()));
+  p_.commits.set_lag({write_delay_, deferral_.until()});
 }
 
 // Transfers.
@@ -207,8 +245,10 @@ std::optional<stream_seq> replica_follower::end_hole(raft::log_index anticipated
 void replica_follower::hold(commit_unit unit) {
   const raft::group_member& member = p_.member;
   std::optional<durable_state> state;
-  if (unit.number == p_.commits.synced()) {
+  if (unit.number == p_.commits.synced() || !rules_in_force.syncs_before_checkpoint) {
     unsynced_bytes_ = 0;
+    deferral_.on_sync();
+    apply_lag();
     if (transfer_ && transfer_->is_installed())
       state = {transfer_->head().at, p_.files.marks(), p_.files.take_erasure(), true};
     else if (is_consistent() && !has_hole())

@@ -9,8 +9,10 @@
 #include <utility>
 
 #include "actors/jetstream/commit/commit_core.hpp"
+#include "actors/jetstream/replica/deferral_core.hpp"
 #include "actors/jetstream/replica/held_units.hpp"
 #include "actors/jetstream/replica/transfer_receiver.hpp"
+#include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
 #include "actors/jetstream/stream/stream_turns.hpp"
 #include "actors/raft/group_member.hpp"
@@ -25,6 +27,7 @@ struct follower_parts {
   commit_core& commits;
   stream_turns& turns;
   alarm_timer& alarm;
+  space_meter& disk; // of the node
 };
 
 class replica_follower {
@@ -45,6 +48,13 @@ public:
   void set_blocked(bool is_blocked) { is_blocked_ = is_blocked; }
   /// An entry was applied, or taken as the leader.
   void on_entry(std::size_t bytes);
+
+  /// Sets the lag of the files, at the start of a turn. `is_urgent`: they must not lag.
+  void set_urgent(bool is_urgent);
+  /// Lets the files be synced within a second.
+  void end_deferral();
+  /// Returns how long the files wait for more entries before they are written.
+  nanos write_delay() const { return write_delay_; }
 
   void hold(commit_unit unit);
   std::optional<commit_unit> take_writable() { return units_.take(p_.member.storable()); }
@@ -75,11 +85,16 @@ private:
   void tidy();
   /// Sets the flag until another thread has fetched what the store has missed.
   void await_read(stream_seq missing, const std::shared_ptr<bool>& flag);
+  void defer(std::size_t bytes);
+  void apply_lag();
 
   follower_parts p_;
   storage::apply_listener listener_;
   held_answers republishes_;
   held_units units_;
+  deferral_core deferral_{p_.disk.deferral.max_time};
+  space_meter::part deferred_{p_.disk.deferred};
+  nanos write_delay_ = deferral_limits::min_write_delay;
   std::optional<transfer_receiver> transfer_;
   raft::log_index compares_after_{};
   /// No transfer or repair before the present one has anticipated entries beyond `compares_after_`.
@@ -88,7 +103,7 @@ private:
   std::size_t unsynced_bytes_ = 0;
   storage::hole_kind hole_;
   bool has_erasure_ = false, owes_checkpoint_ = false, has_copied_ = false;
-  bool is_blocked_ = false;
+  bool is_blocked_ = false, is_urgent_ = false;
   std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false); // for an entry or a transfer
   std::shared_ptr<bool> is_reading_to_tidy_ = std::make_shared<bool>(false);
 };

@@ -4,9 +4,10 @@
 namespace troupe::jetstream {
 
 struct replica_rules {
-  bool holds_output = true;        // until the entries before it are committed
-  bool confirms_answers = true;    // without an entry, by a round of acks
-  bool holds_units = true;         // until their entries are writable
+  bool holds_output = true;     // until the entries before it are committed
+  bool confirms_answers = true; // without an entry, by a round of acks
+  bool holds_units = true;      // until their entries are writable
+  bool syncs_before_checkpoint = true;
   bool reopens_files = true;       // after a deposal with changes that are not committed
   bool doubts_new_replicas = true; // of streams from before the node's last doubt or start
   bool relays_messages = true;     // in a handover

@@ -96,9 +96,9 @@ void stream_replica::use_files(const role_files& files) {
   repair_.examine(files_->marks(), files.hole);
   if (files.hole != storage::hole_kind::none) begin_recall();
   if (repair_.has_flaws() || repair_.order()) return;
-  follower_.emplace(
-      follower_parts{label_of(s_.setup), member_, s_.core, *files_, *commits_, s_.turns, s_.alarm},
-      repair_.hole());
+  follower_.emplace(follower_parts{label_of(s_.setup), member_, s_.core, *files_, *commits_,
+                                   s_.turns, s_.alarm, *s_.setup.tools->disk_space},
+                    repair_.hole());
 }
 
 void stream_replica::on_failure(bool lacks_space) {
@@ -209,6 +209,9 @@ void stream_replica::begin_turn() {
 void stream_replica::follow() {
   if (!follower_) return repair_.mend();
   follower_->set_blocked(room_.decided().is_blocked());
+  // A start republishes the messages that the files lack, and a change of peers checks the files.
+  follower_->set_urgent(reluctance() > raft::reluctance::slow_disk || s_.setup.place.wish
+                        || s_.core.config().republish);
   if (const auto ok = leader_ ? result<void>() : catch_up(); !ok) {
     repair_.look_at_reads();
     if (!repair_.order() && ok.error().code != errc::io_failed)

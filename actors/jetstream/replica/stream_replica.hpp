@@ -34,8 +34,7 @@ public:
   stream_replica(const stream_replica&) = delete;
   stream_replica& operator=(const stream_replica&) = delete;
 
-  /// The files are written in batches and synced each second; until then the node's log has the
-  /// changes.
+  /// The files are written in batches and synced later; until then the node's log has the changes.
   commit_core::policy commit_policy() const override;
   bool logs_consumers() const override { return true; }
   void use_files(const role_files& files) override;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "actors/jetstream/space/deferral_limits.hpp"
 #include "storage/volume_gauge.hpp"
 
 namespace troupe::jetstream {
@@ -17,6 +18,8 @@ struct space_meter {
   std::atomic<std::int64_t> writers{0};          // streams that are not quiet
   std::atomic<std::int64_t> compacting{0};       // streams
   std::shared_ptr<storage::volume_gauge> volume; // of a cluster node's disk
+  std::atomic<std::int64_t> deferred{0};         // bytes of entries whose sync replicas defer
+  deferral_limits deferral;                      // set before any stream opens
 
   std::uint64_t taken_bytes() const {
     return static_cast<std::uint64_t>(taken.load(std::memory_order_relaxed));

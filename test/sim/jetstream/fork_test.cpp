@@ -77,7 +77,7 @@ private:
     const nanos until = world_.time + 60s;
     while (!check_health(world_, shape_).empty() && world_.time < until)
       world_.run_until(world_.time + 50ms);
-    world_.run_until(world_.time + 1500ms); // for the files
+    world_.run_until(world_.time + lag_of_files(world_));
     world_.fail(check_health(world_, shape_));
   }
 
@@ -114,7 +114,7 @@ private:
 
   void outrun_logs() {
     publish(stream_, 6);
-    world_.run_until(world_.time + 1500ms);
+    world_.run_until(world_.time + lag_of_files(world_));
     publish(busy_, 10 * world_.hosts[0].sizes.log_part_bytes / 512);
   }
 

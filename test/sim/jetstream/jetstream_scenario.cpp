@@ -190,10 +190,12 @@ void await_files(cluster_simulation& world, const jetstream_shape& shape) {
       all += world.hosts[node].disk.files().syncs;
     return all;
   };
-  for (int round = 0; round < 10; ++round) {
+  const nanos lag = lag_of_files(world);
+  const nanos latest = world.time + 10 * lag;
+  for (nanos until = world.time + lag; world.time < std::min(until, latest);) {
     const uint64_t before = syncs();
-    world.run_until(world.time + 300ms + 2 * world.distance);
-    if (syncs() == before) return;
+    world.run_until(world.time + 300ms);
+    if (syncs() != before) until = world.time + lag;
   }
 }
 
@@ -236,6 +238,8 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   sizes.recent_bytes = size_t{256} << world.below(8);
   sizes.journal_bytes = uint64_t{4096} << world.below(3);
   sizes.log_part_bytes = uint64_t{2048} << world.below(4);
+  sizes.deferral.max_time = 1s * (1 << world.below(4));
+  if (world.below(2) == 0) sizes.deferral.delay_per_writer = 300ms;
   sizes.spare_step_bytes = 4096;
   if (shape.regions > 1 && world.below(4) != 0) world.distance = 100ms;
   for (const size_t node : all) {

@@ -321,6 +321,9 @@ TEST_CASE("simulated JetStream: a seed fails without any one rule of the replica
       CHECK(violation_without(&rules::confirms_answers, three_replicas) != "");
   }
   SECTION("holds_units") { CHECK(violation_without(&rules::holds_units, three_replicas) != ""); }
+  SECTION("syncs_before_checkpoint") {
+    CHECK(violation_without(&rules::syncs_before_checkpoint, three_replicas) != "");
+  }
   SECTION("reopens_files") {
     CHECK(violation_without(&rules::reopens_files, three_replicas) != "");
   }

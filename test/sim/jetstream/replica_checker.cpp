@@ -148,6 +148,12 @@ std::string compare_reports(cluster_simulation& world, const jetstream_shape& sh
   return compare_texts(streams, shape.replicas);
 }
 
+nanos lag_of_files(const cluster_simulation& world) {
+  const jetstream::deferral_limits& limits = world.hosts[0].sizes.deferral;
+  const nanos delay = limits.write_delay(8);
+  return delay + std::max(limits.max_time, delay + 1s) + 300ms + 2 * world.distance;
+}
+
 std::string compare_files(cluster_simulation& world, const jetstream_shape& shape) {
   replica_texts streams;
   for (size_t node = 0; node < shape.jetstream_nodes; ++node) {

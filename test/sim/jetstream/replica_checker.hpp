@@ -24,5 +24,7 @@ std::set<std::string> streams_on(const simulated_server& server);
 std::string compare_reports(cluster_simulation& world, const jetstream_shape& shape);
 /// The same for each stored message and consumer. All nodes are down.
 std::string compare_files(cluster_simulation& world, const jetstream_shape& shape);
+/// Returns the longest time from the commit of an entry until the files of all replicas have it.
+nanos lag_of_files(const cluster_simulation& world);
 
 } // namespace troupe::test
