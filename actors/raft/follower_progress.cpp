@@ -14,6 +14,11 @@ constexpr core_time first_probe_delay = std::chrono::milliseconds{20};
 constexpr core_time first_repeat_delay = std::chrono::milliseconds{100};
 constexpr std::size_t most_unacked_appends = 4096;
 
+/// A missing ack on a busy route is probably late, and early repeats would lengthen the queue.
+core_time repeat_delay(const member_context& context, node_id follower) {
+  return context.is_busy(follower) ? group_beat : first_repeat_delay;
+}
+
 /// On whole beats, so that many groups share one write to the socket.
 core_time end_of_rest(group_id group, core_time now) {
   const auto next = static_cast<std::uint64_t>(now / group_beat) + 2;
@@ -160,7 +165,7 @@ void follower_progress::send_beat(member_context& context, const leader_facts& f
   if (may_rest) beat.bytes_ahead = patience_in_rest * bytes_per_beat;
   send(context, std::move(beat));
   may_rest_ = may_rest;
-  const core_time delay = is_probing_ ? first_probe_delay : first_repeat_delay;
+  const core_time delay = is_probing_ ? first_probe_delay : repeat_delay(context, node_);
   if (is_settled()) beat_at_ = now + group_beat;
   else beat_at_ = now + std::min(group_beat, delay * (1 << std::min(fruitless_beats_++, 6U)));
 }
@@ -277,7 +282,7 @@ void follower_progress::flush(member_context& context, const leader_facts& facts
   read_on(context);
   if (has_sent) {
     entries_sent_at_ = now;
-    beat_at_ = now + first_repeat_delay;
+    beat_at_ = now + repeat_delay(context, node_);
   } else if (now >= beat_at_ || facts.round > sent_round_) {
     send_beat(context, facts, now);
   } else if (now >= commit_at_) {

@@ -162,7 +162,7 @@ bool leader_role::on_answer(follower_progress& follower, const raft_message& mes
 void leader_role::on_beat() {
   commit_a_beat_ago_ = std::exchange(commit_at_beat_, context_.log.committed());
   for (follower_progress& follower : followers_)
-    follower.on_beat();
+    if (context_.counts_silence_of(follower.node())) follower.on_beat();
 }
 
 void leader_role::beat_now() {

@@ -7,6 +7,12 @@
 #include "protocol/raft/names.hpp"
 
 namespace troupe::raft {
+namespace {
+
+/// A port with a backlog sends more than this in a second, however small its window is.
+constexpr std::size_t busy_flow_bytes = route_budget::least_bytes / 2;
+
+} // namespace
 
 port_actor::peer_flow::peer_flow(node_id node, std::shared_ptr<peer_gauges> shared, reactor& home)
     : id(node), gauges(std::move(shared)),
@@ -86,6 +92,7 @@ void port_actor::on_turn_end() {
       if (const auto at = receivers_.find(group); at != receivers_.end()) at->second->on_admitted();
     if (!is_tick) continue;
     if (flow.is_up) send_probes(flow, flow.window.on_tick());
+    flow.recent_bytes = std::min(flow.recent_bytes, 8 * busy_flow_bytes) / 4 * 3;
     flow.queue.release_buffers();
     for (auto& [its_reactor, channel] : flow.inbound)
       channel.on_tick();
@@ -125,6 +132,11 @@ bool port_actor::admits(node_id to, group_id group, std::uint64_t bytes) {
   return at == flows_.end() || at->second.queue.admits(group, bytes);
 }
 
+bool port_actor::is_busy(node_id with) const {
+  const auto at = flows_.find(with);
+  return at != flows_.end() && at->second.recent_bytes >= busy_flow_bytes;
+}
+
 /// False: the queue was dropped.
 bool port_actor::send_waiting(peer_flow& to) {
   for (; !to.queue.empty() && to.window.has_room(); to.queue.pop()) {
@@ -141,6 +153,7 @@ bool port_actor::send_waiting(peer_flow& to) {
       to.queue.clear();
       return false;
     }
+    to.recent_bytes += next.bytes.size();
     if (to.window.on_sent(channel, next.bytes.size(), home().now()))
       send_control(to, envelope_kind::probe, channel, head.position);
   }
@@ -208,6 +221,7 @@ reassembly& port_actor::channel_of(peer_flow& from, const envelope& head) {
 
 void port_actor::take_piece(peer_flow& from, const envelope& head, std::string_view piece) {
   if (head.domain != view_->domain || head.domain == domain_id{}) return;
+  from.recent_bytes += envelope_bytes + piece.size();
   reassembly& channel = channel_of(from, head);
   const reassembly::outcome outcome = channel.on_piece(head, piece);
   acknowledge(from, head.reactor, channel);

@@ -52,6 +52,7 @@ public:
   bool send(node_id to, lane_number lane, group_id group,
             std::span<const std::string_view> parts) override;
   bool admits(node_id to, group_id group, std::uint64_t bytes) override;
+  bool is_busy(node_id with) const override;
   std::shared_ptr<memory_budget> memory() const override { return network_->setup.memory; }
   std::span<const peer_state> peers() const override { return view_->peers; }
   const peer_state* peer(node_id node) const override;
@@ -73,6 +74,7 @@ private:
     piece_queue queue;
     std::map<reactor_index, reassembly> inbound; // by the peer's reactor
     std::vector<std::string> subjects;           // by its reactor, made when first needed
+    std::size_t recent_bytes = 0;                // in both directions, of about a second
     bool is_up = false, is_back = false;
   };
 

@@ -224,8 +224,9 @@ void raft_core::beat(core_time now) {
   if (follower_ && !context_.is_up(follower_->leader())) follower_->end_patience(now);
   if (now < next_beat_) return;
   next_beat_ = now + group_beat;
+  ++context_.beats;
   if (leader_) leader_->on_beat();
-  if (follower_) follower_->on_beat(now);
+  if (follower_ && context_.counts_silence_of(follower_->leader())) follower_->on_beat(now);
 }
 
 void raft_core::choose_role(core_time now) {

@@ -51,6 +51,9 @@ struct group_limits {
 /// patience for each so many bytes.
 inline constexpr std::uint64_t bytes_per_beat = 4 << 20;
 
+/// On a busy route, only one in so many beats without a message counts as silence.
+inline constexpr std::uint64_t beats_per_busy_beat = 8;
+
 /// A leader that is short of CPU holds no larger batch back.
 inline constexpr std::uint64_t most_gathered_bytes = 256 << 10;
 

@@ -73,6 +73,26 @@ TEST_CASE("raft batches: the spare follower stands in, and hurries for a read", 
   }
 }
 
+TEST_CASE("raft batches: a group waits longer on a busy route, and repeats less", "[raft]") {
+  busy_group group{false};
+  const bool is_busy = group.options.is_busy = GENERATE(false, true);
+  const term_number term = group.one.log().term();
+  const auto is_led = [&] { return group.leader() == 1 && group[2].core->leader() == node_id{1}; };
+  std::size_t sent = 0;
+  group.passes = [&](unsigned from, unsigned to, const raft_message&) {
+    sent += from == 1 && to == 2 ? 1 : 0;
+    return false;
+  };
+  group.publish(1, 900ms);
+  CHECK((is_busy ? sent == 1 : sent > 3));
+  group.run(20s);
+  CHECK(is_led() == is_busy);
+  CHECK(group.one.log().term() == term);
+  group.run(30s);
+  CHECK(group.leader() == 0);
+  CHECK(group[2].core->leader() == node_id{});
+}
+
 TEST_CASE("raft batches: a shortage begins with long waits, and ends without them", "[raft]") {
   shortage_core core;
   core_time now = 1h, waited{};
