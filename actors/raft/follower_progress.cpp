@@ -7,8 +7,6 @@
 namespace troupe::raft {
 namespace {
 
-/// A busy group's next entries carry the commit index sooner.
-constexpr core_time commit_notice_delay = std::chrono::milliseconds{8};
 // Each of the two doubles while beats bring no progress.
 constexpr core_time first_probe_delay = std::chrono::milliseconds{20};
 constexpr core_time first_repeat_delay = std::chrono::milliseconds{100};
@@ -288,7 +286,7 @@ void follower_progress::flush(member_context& context, const leader_facts& facts
   } else if (now >= commit_at_) {
     send(context, next_append(context, facts));
   } else if (log.committed() > sent_commit_ && !is_probing_) {
-    commit_at_ = std::min(commit_at_, now + commit_notice_delay);
+    commit_at_ = std::min(commit_at_, now + context.commit_notice_delay);
   }
 }
 

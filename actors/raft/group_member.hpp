@@ -158,6 +158,8 @@ public:
   bool hand_over(node_id to);
   /// Before `advance`. It campaigns later than the others, and tells its leader.
   void set_reluctance(reluctance now) { core_.set_reluctance(now); }
+  /// Lets a new commit index wait this much longer for an append or a beat that carries it.
+  void delay_commit_notices(core_time by) { core_.delay_commit_notices(by); }
   /// Before `advance`. While it leads and all members follow, commands count once they are written.
   void want_lazy(bool is_wanted) { core_.want_lazy(is_wanted && level() >= lazy_syncs.since); }
 

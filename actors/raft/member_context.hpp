@@ -20,6 +20,8 @@ namespace troupe::raft {
 using core_time = std::chrono::nanoseconds;
 inline constexpr core_time never = core_time::max();
 inline constexpr core_time group_beat = std::chrono::seconds{1};
+/// A busy group's next entries carry the commit index sooner.
+inline constexpr core_time min_commit_notice_delay = std::chrono::milliseconds{8};
 
 struct core_setup {
   group_id group{};
@@ -106,6 +108,7 @@ struct member_context {
   std::uint64_t term_step = 1; // see `raft_core::use_unique_terms`
   reluctance reluctant = reluctance::none;
   bool is_short_of_cpu = false;
+  core_time commit_notice_delay = min_commit_notice_delay;
   std::function<bool(std::string_view)> admits; // see `group_member::set_admission`
   std::vector<node_id> holders;                 // see `group_member::set_holders`
 };

@@ -102,6 +102,9 @@ public:
   void want_lazy(bool is_wanted) { wants_lazy_ = is_wanted; }
   /// A leader then sends fewer and larger appends.
   void set_short_of_cpu(bool is_short) { context_.is_short_of_cpu = is_short; }
+  void delay_commit_notices(core_time by) {
+    context_.commit_notice_delay = min_commit_notice_delay + by;
+  }
   /// The next append to that follower is not deferred.
   void hurry(node_id to);
   void set_admission(std::function<bool(std::string_view)> admits) {

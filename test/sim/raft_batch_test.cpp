@@ -93,6 +93,19 @@ TEST_CASE("raft batches: a group waits longer on a busy route, and repeats less"
   CHECK(group[2].core->leader() == node_id{});
 }
 
+TEST_CASE("raft batches: a delayed commit index goes with the next append", "[raft]") {
+  busy_group group{false};
+  group.options.is_busy = true;
+  group.one.core->delay_commit_notices(500ms);
+  group.publish(1, 300ms);
+  const std::size_t before = group.messages;
+  group.publish(10, 300ms);
+  CHECK(group.messages - before == 10 * 4);
+  CHECK(group[2].log().committed() < group.one.log().committed());
+  group.run(210ms);
+  CHECK(group[2].log().committed() == group.one.log().committed());
+}
+
 TEST_CASE("raft batches: a shortage begins with long waits, and ends without them", "[raft]") {
   shortage_core core;
   core_time now = 1h, waited{};

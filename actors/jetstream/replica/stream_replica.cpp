@@ -212,6 +212,8 @@ void stream_replica::follow() {
   // A start republishes the messages that the files lack, and a change of peers checks the files.
   follower_->set_urgent(reluctance() > raft::reluctance::slow_disk || s_.setup.place.wish
                         || s_.core.config().republish);
+  // The followers would not write the entries sooner, and their gets ask for the commit index.
+  member_.delay_commit_notices(follower_->write_delay() - deferral_limits::min_write_delay);
   if (const auto ok = leader_ ? result<void>() : catch_up(); !ok) {
     repair_.look_at_reads();
     if (!repair_.order() && ok.error().code != errc::io_failed)
