@@ -43,7 +43,10 @@ struct copy_options {
 /// Null if no copy would free enough of what it replaces, and nothing is left to compress.
 std::shared_ptr<compaction> plan_copy(const stream_files& files, const message_index& index,
                                       const copy_options& options);
-/// Null if all full segments have their summaries.
-std::shared_ptr<compaction> plan_summaries(const stream_files& files, const message_index& index);
+/// Returns whether a full segment lacks its index file, or in a store that pages its `new_pages`.
+bool needs_index(const segment& in, bool pages);
+/// Null if no full segment does.
+std::shared_ptr<compaction> plan_summaries(const stream_files& files, const message_index& index,
+                                           bool pages);
 
 } // namespace troupe::storage

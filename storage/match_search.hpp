@@ -3,7 +3,7 @@
 // Reading on is cheap where many messages match; the subject table is cheap where few subjects do.
 // The search does both in turn: each message that it reads in vain pays for steps in the table, and
 // a pass over the table yields many matches at once. So it costs a small multiple of the cheaper
-// way.
+// way. In paged segments their lists stand in for the table.
 //
 // Owned by the store's thread. The store may change between the calls.
 #pragma once
@@ -40,10 +40,16 @@ private:
   void search_table(const message_index& index, const subject_filters& filters, stream_seq from,
                     size_t at_most);
 
+  walk_outcome search_pages(page_reader& pages, const subject_filters& filters, stream_seq from,
+                            size_t at_most);
+  /// Turns the credit into steps for a pass.
+  size_t spend_credit(size_t at_most);
+
   size_t most_ahead_, wanted_ahead_ = 4;
   std::vector<stream_seq> ahead_; // descending: all matches before ahead_end_
   stream_seq ahead_end_{};
   std::optional<first_search> pass_;
+  std::optional<paged_first_search> paged_pass_;
   size_t credit_ = 0;                // reads in vain since the last steps in the table
   size_t price_ = first_price;       // of the next ones; it grows so that a long pass pauses seldom
   stream_seq taken_{}, following_{}; // neighbours in the only subject

@@ -8,7 +8,25 @@
 
 namespace troupe::storage {
 
+result<void> snapshot_batch::find_records(const paged_source& from) {
+  const auto page = from.pages->fetch_slots(*from.files, next_, *file_);
+  if (!page) return page.error();
+  for (const index_slot& slot : (*page)->slots) {
+    const stream_seq sequence = from.first + slot.distance;
+    if (sequence < next_ || !from.gaps->has_message(sequence)) continue;
+    // A newer index lacks a message that was erased or damaged meanwhile; the next batch meets it.
+    if (sequence >= from.end || sequence != from.gaps->next_message(next_)
+        || (!records_.empty() && slot.offset + slot.size > records_.front().offset + from.bytes))
+      break;
+    records_.push_back({sequence, slot.offset, slot.size});
+    next_ = sequence + 1;
+  }
+  return {};
+}
+
 result<void> snapshot_batch::read(const std::function<void(const message_view&)>& visit) {
+  if (const auto from = std::exchange(paged_, std::nullopt))
+    if (auto done = find_records(*from); !done) return done;
   if (records_.empty()) return {};
   const stream_seq end = std::exchange(next_, records_.front().sequence);
   const uint64_t begin = records_.front().offset;
@@ -33,12 +51,16 @@ store_snapshot::store_snapshot(stream_store& store, stream_seq from, snapshot_li
     : store_(&store), limits_(limits), end_(store.marks().next),
       from_(std::clamp(from, store.marks().live, end_)),
       listed_(store.totals().deleted == 0 ? from_ : store.marks().live), gap_begins_(listed_) {
-  for (const auto& in : store.segments())
-    if (in->messages > 0) parts_.push_back({in, in->index.slots()});
+  for (const auto& in : store.segments()) {
+    if (in->messages == 0) continue;
+    const size_t slots = in->is_paged() ? 0 : in->index.slots();
+    const stream_seq end = in->is_paged() ? in->gaps->end() : in->index.sequence(slots - 1) + 1;
+    parts_.push_back({in, slots, end, in->gaps, in->pages});
+  }
   release_before(listed_);
   for (const stream_writer::piece& one : store.writer_->pieces()) {
     const uint64_t end = one.offset + one.data->used;
-    if (part* const its = part_of(*one.in, 0); its != nullptr && end > one.in->written)
+    if (part* const its = part_of(*one.in); its != nullptr && end > one.in->written)
       its->unwritten.push_back({one.offset, end, one.data});
   }
   store.snapshots_.push_back(this);
@@ -49,14 +71,14 @@ store_snapshot::~store_snapshot() {
 }
 
 /// Null also for a copy that was made after the instant: its sources no longer change.
-store_snapshot::part* store_snapshot::part_of(const segment& in, size_t slot) {
+store_snapshot::part* store_snapshot::part_of(const segment& in) {
   const auto at = std::ranges::lower_bound(parts_, in.number, {},
                                            [](const part& one) { return one.in->number; });
-  return at != parts_.end() && at->in.get() == &in && slot < at->slots ? &*at : nullptr;
+  return at != parts_.end() && at->in.get() == &in ? &*at : nullptr;
 }
 
 void store_snapshot::release_before(stream_seq sequence) {
-  for (; !parts_.empty() && parts_.front().end() <= sequence; parts_.pop_front()) {
+  for (; !parts_.empty() && parts_.front().end <= sequence; parts_.pop_front()) {
     part& done = parts_.front();
     if (done.is_kept) kept_bytes_ -= done.in->end;
     if (done.permit) --kept_files_;
@@ -73,26 +95,34 @@ void store_snapshot::fail(std::string why) {
 
 // Reading.
 
+void store_snapshot::list_gaps(const part& of,
+                               const std::function<void(sequence_range)>& note_messages) {
+  for (size_t steps = 0; of.gaps && steps < limits_.slots_per_step && listed_ < of.end; ++steps) {
+    const stream_seq first = std::min(of.gaps->next_message(listed_).value_or(of.end), from_);
+    listed_ = std::min(of.gaps->next_gap(first), from_);
+    if (first < listed_) note_messages({first, listed_ - first});
+    if (!has_gaps()) return;
+  }
+  if (of.gaps) return;
+  size_t slot = of.in->index.find_from(listed_);
+  for (const size_t end = std::min(of.slots, slot + limits_.slots_per_step);
+       slot < end && has_gaps(); ++slot) {
+    const stream_seq sequence = of.in->index.sequence(slot);
+    listed_ = std::min(sequence + 1, from_);
+    if (sequence < from_ && of.had(slot)) note_messages({sequence, 1});
+  }
+}
+
 result<std::vector<sequence_range>> store_snapshot::next_gaps() {
   if (failure_) return *failure_;
   std::vector<sequence_range> gaps;
-  const auto end_gap = [&](stream_seq at) {
-    if (gap_begins_ < at) gaps.push_back({gap_begins_, at - gap_begins_});
-    gap_begins_ = at + 1;
+  const auto end_gap = [&](sequence_range messages) {
+    if (gap_begins_ < messages.first) gaps.push_back({gap_begins_, messages.first - gap_begins_});
+    gap_begins_ = end_of(messages);
   };
-  if (parts_.empty()) {
-    listed_ = from_;
-  } else {
-    const part& one = parts_.front();
-    size_t slot = one.in->index.find_from(listed_);
-    for (const size_t end = std::min(one.slots, slot + limits_.slots_per_step);
-         slot < end && has_gaps(); ++slot) {
-      const stream_seq sequence = one.in->index.sequence(slot);
-      listed_ = std::min(sequence + 1, from_);
-      if (sequence < from_ && one.had(slot)) end_gap(sequence);
-    }
-  }
-  if (!has_gaps()) end_gap(from_);
+  if (parts_.empty()) listed_ = from_;
+  else list_gaps(parts_.front(), end_gap);
+  if (!has_gaps()) end_gap({from_, 1});
   release_before(listed_);
   return gaps;
 }
@@ -106,15 +136,21 @@ result<snapshot_batch> store_snapshot::batch_from(stream_seq from) {
   out.next_ = end_;
   if (parts_.empty()) return out;
   const part& one = parts_.front();
-  size_t slot = one.in->index.find_from(from_);
-  const size_t last = std::min(one.slots, slot + limits_.slots_per_step) - 1;
-  while (slot < last && !one.had(slot))
-    ++slot;
-  const stream_seq sequence = one.in->index.sequence(slot);
+  size_t slot = 0;
+  stream_seq sequence{};
+  if (one.gaps) {
+    sequence = one.gaps->next_message(from_).value_or(one.end - 1);
+  } else {
+    slot = one.in->index.find_from(from_);
+    const size_t last = std::min(one.slots, slot + limits_.slots_per_step) - 1;
+    while (slot < last && !one.had(slot))
+      ++slot;
+    sequence = one.in->index.sequence(slot);
+  }
   out.next_ = sequence + 1;
-  if (!one.had(slot)) return out;
+  if (one.gaps ? !one.gaps->has_message(sequence) : !one.had(slot)) return out;
   const auto copy = erased_.find(sequence);
-  if (copy == erased_.end()) return batch_of(one, slot);
+  if (copy == erased_.end()) return one.gaps ? paged_batch_of(one, sequence) : batch_of(one, slot);
   out.block_ = copy->second;
   out.records_.push_back({sequence, 0, copy->second->capacity});
   return out;
@@ -149,6 +185,19 @@ result<snapshot_batch> store_snapshot::batch_of(const part& from, size_t slot) c
   return out;
 }
 
+result<snapshot_batch> store_snapshot::paged_batch_of(const part& from, stream_seq first) const {
+  auto opened = from.kept ? from.kept : open_segment(store_->files(), *from.in);
+  if (!opened) return error{errc::io_failed, opened.error().context};
+  snapshot_batch out;
+  out.file_ = std::move(*opened);
+  if (from.in->has_encrypted_records()) out.key_ = store_->files().key;
+  const stream_seq erased = erased_.empty() ? end_ : erased_.begin()->first;
+  out.paged_ = {store_->files_,         from.pages, from.gaps,
+                from.in->index.first(), erased,     limits_.batch_bytes};
+  out.next_ = first;
+  return out;
+}
+
 bool store_snapshot::recover(stream_seq unread) {
   if (erased_.contains(unread)) return true;
   if (!failure_) static_cast<void>(store_->read(unread));
@@ -158,16 +207,25 @@ bool store_snapshot::recover(stream_seq unread) {
 // Changes of the store.
 
 void store_snapshot::before_remove(const segment& in, size_t slot) {
-  part* const its = part_of(in, slot);
-  if (its == nullptr) return;
+  part* const its = part_of(in);
+  if (its == nullptr || slot >= its->slots) return;
   its->removed.resize(its->slots);
   its->removed[slot] = true;
 }
 
-void store_snapshot::before_erase(const segment& in, size_t slot) {
-  const part* const its = part_of(in, slot);
-  const stream_seq sequence = in.index.sequence(slot);
-  if (its == nullptr || sequence < from_ || !its->had(slot) || erased_.contains(sequence)) return;
+void store_snapshot::before_paging(const segment& in, const index_file_ptr& pages) {
+  part* const its = part_of(in);
+  if (its == nullptr) return;
+  its->gaps = gaps_of(in.index, its->slots, [its](size_t slot) { return its->had(slot); });
+  its->pages = pages;
+  its->removed = std::vector<bool>{};
+}
+
+void store_snapshot::before_erase(const segment& in, stream_seq sequence) {
+  const part* const its = part_of(in);
+  if (its == nullptr || sequence < from_ || sequence >= its->end || erased_.contains(sequence))
+    return;
+  if (its->gaps ? !its->gaps->has_message(sequence) : !its->had(in.index.find(sequence))) return;
   if (erased_bytes_ > limits_.erased_bytes)
     return fail("too many messages were erased before the backup reached them");
   const auto message = store_->reader_->read(sequence);
@@ -182,7 +240,7 @@ void store_snapshot::before_erase(const segment& in, size_t slot) {
 
 void store_snapshot::keep_removed_files() {
   for (part& one : parts_) {
-    if (one.in->file || one.is_kept || one.end() <= from_) continue;
+    if (one.in->file || one.is_kept || one.end <= from_) continue;
     one.is_kept = true;
     kept_bytes_ += one.in->end;
     if (!one.unwritten.empty() && one.unwritten.front().offset == 0) continue;

@@ -5,10 +5,13 @@
 //
 //   the store                    the snapshot keeps
 //   removes from the front       nothing: those slots stay live
-//   removes one message          a bit
+//   removes one message          a bit, or the gaps that a paged segment had
 //   deletes or replaces a file   a descriptor of the old one
 //   erases a message             a copy in memory
 //   has not written a record     its block
+//
+// A batch of a paged segment looks its records up itself. If the index file is gone by then, it
+// scans the segment.
 //
 // If it cannot, it fails for good and keeps nothing. The store never waits for it.
 //
@@ -44,6 +47,18 @@ private:
     uint64_t offset, size;
   };
 
+  /// The messages of a paged segment from next_ on, as far as one page of slots has them.
+  struct paged_source {
+    std::shared_ptr<const stream_files> files;
+    index_file_ptr pages;
+    std::shared_ptr<const gap_set> gaps;
+    stream_seq first, end; // of the segment; of the batch at most
+    size_t bytes;          // or one message
+  };
+
+  result<void> find_records(const paged_source& from);
+
+  std::optional<paged_source> paged_;
   std::vector<record> records_;
   std::shared_ptr<const block> block_; // null: they are in the file
   std::shared_ptr<file> file_;
@@ -93,7 +108,10 @@ private:
   };
   struct part {
     std::shared_ptr<const segment> in;
-    size_t slots;                             // at the instant
+    size_t slots;                          // at the instant
+    stream_seq end;                        // behind its last message
+    std::shared_ptr<const gap_set> gaps{}; // if it is paged; then it has no use for slots
+    index_file_ptr pages{};
     std::vector<bool> removed{};              // since then, by slot
     std::vector<unwritten_block> unwritten{}; // from some offset to the end
     bool is_kept = false;
@@ -103,19 +121,21 @@ private:
     bool had(size_t slot) const {
       return in->index.live(slot) || (!removed.empty() && removed[slot]);
     }
-    stream_seq end() const { return in->index.sequence(slots - 1) + 1; }
   };
 
   void before_remove(const segment& in, size_t slot);
-  void before_erase(const segment& in, size_t slot);
+  void before_erase(const segment& in, stream_seq sequence);
+  void before_paging(const segment& in, const index_file_ptr& pages);
   /// The job that deletes or replaces files has not run yet.
   void keep_removed_files();
   void drop_written_blocks();
   void on_store_closed();
 
-  part* part_of(const segment& in, size_t slot);
+  part* part_of(const segment& in);
   void release_before(stream_seq sequence);
+  void list_gaps(const part& of, const std::function<void(sequence_range)>& note_messages);
   result<snapshot_batch> batch_of(const part& from, size_t slot) const;
+  result<snapshot_batch> paged_batch_of(const part& from, stream_seq first) const;
 
   stream_store* store_;
   snapshot_limits limits_;

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "protocol/subject/level_skipper.hpp"
 #include "protocol/subject/literal_prefix.hpp"
@@ -25,9 +26,9 @@ store_state stream_store::state() const {
 }
 
 attempt<uint64_t> stream_store::size_of(stream_seq sequence) const {
-  const auto at = index_.find(sequence);
-  if (at && lacks_page()) return {0, sequence};
-  return {at ? index_.accounted(at) : 0};
+  const auto [at, missing] = pages_.locate(sequence);
+  if (missing || (at.in != nullptr && lacks_page())) return {0, sequence};
+  return {at.in != nullptr ? index_.accounted(at) : 0};
 }
 
 std::optional<stream_seq> stream_store::untimed_first() const {
@@ -49,30 +50,43 @@ int64_t stream_store::first_time() const {
 
 attempt<std::optional<subject_state>> stream_store::subject(std::string_view subject) const {
   if (lacks_page()) return {{}, front()};
-  auto e = index_.subject(subject);
-  if (!e) return {};
+  auto [e, missing] = upkeep_.settled_entry(subject);
+  if (!e) return {{}, missing};
   index_.find_last(subject, *e);
-  return {subject_state{e->messages, e->first, e->last}};
+  if (e->paged > 0 && !upkeep_.find_first(subject, e->paged_first)) return {{}, front()};
+  return {subject_state{e->total(), e->paged > 0 ? e->paged_first : e->first, e->last}};
 }
 
 bool stream_store::fits_subject(stream_seq sequence, std::string_view subject) const {
   const auto e = index_.subjects().find(subject);
-  return e && e->first <= sequence && sequence <= e->last;
+  return e && (e->paged > 0 ? e->paged_first : e->first) <= sequence && sequence <= e->last;
 }
 
-bool stream_store::contains(stream_seq sequence) const {
-  return static_cast<bool>(index_.find(sequence));
-}
+bool stream_store::contains(stream_seq sequence) const { return index_.contains(sequence); }
 
 step_result stream_store::subjects(
     std::string_view filter, std::string& from, size_t at_most,
     const std::function<void(std::string_view, const subject_total&)>& visit) const {
   if (lacks_page()) return {false, front()};
-  return {!visit_entries(filter, from, at_most, [&](std::string_view subject, entry e) {
+  const auto tell = [&](std::string_view subject, entry e) {
     if (!index_.normalize(e)) return;
     index_.find_last(subject, e);
-    visit(subject, {e.messages, e.last});
-  })};
+    visit(subject, {e.total(), e.last});
+  };
+  if (!upkeep_.is_unsettled()) return {!visit_entries(filter, from, at_most, tell)};
+  // Each subject needs a look into a list, which may change the table.
+  constexpr size_t steps_of_look = 16;
+  std::vector<std::string> found;
+  const bool more =
+      visit_entries(filter, from, at_most / steps_of_look + 1,
+                    [&](std::string_view subject, entry) { found.emplace_back(subject); });
+  for (const std::string& subject : found) {
+    const auto [e, missing] = upkeep_.settled_entry(subject);
+    if (missing) from = subject;
+    if (missing) return {false, missing};
+    if (e) tell(subject, *e);
+  }
+  return {!more};
 }
 
 bool stream_store::visit_entries(std::string_view filter, std::string& from, size_t at_most,
@@ -107,7 +121,7 @@ bool stream_store::visit_entries(std::string_view filter, std::string& from, siz
 
 std::optional<stream_seq> stream_store::last_of(std::string_view subject) const {
   auto e = index_.subjects().find(subject);
-  if (e && index_.find(e->last)) return e->last;
+  if (e && contains(e->last)) return e->last;
   if (e) e = index_.subject(subject);
   if (!e) return std::nullopt;
   index_.find_last(subject, *e);
@@ -173,36 +187,29 @@ search_result stream_store::first_at(int64_t time) const {
 }
 
 search_result stream_store::first_in(const segment& in, int64_t time) const {
-  const segment_index& index = in.index;
-  const auto live_from = [&](size_t slot) {
-    while (slot < index.slots() && !index.live(slot))
-      ++slot;
-    return slot;
-  };
-  size_t low = live_from(index.find_from(index_.marks.live)); // messages before it are older
-  size_t high = index.slots();                                // those from here on are not
+  const stream_seq end = index_.segment_end(in.index.first());
+  stream_seq low = index_.next_live(in.index.first()); // messages before it are older
+  stream_seq high = end;                               // those from here on are not
   // The first one is tried first: what expires is at the front.
-  for (size_t half = low; low < high; half = low + (high - low) / 2) {
-    const size_t middle = live_from(half);
+  for (stream_seq half = low; low < high; half = low + (high - low) / 2) {
+    const stream_seq middle = index_.next_live(half);
     if (middle >= high) {
       high = half;
       continue;
     }
-    const auto message = reader_->read(index.sequence(middle));
-    if (!message && message.error().code != errc::malformed)
-      return {outcome::needs_read, index.sequence(middle)};
+    const auto message = reader_->read(middle);
+    if (!message && message.error().code != errc::malformed) return {outcome::needs_read, middle};
     if (message && message->time >= time) high = middle;
     else low = middle + 1;
   }
-  const size_t slot = live_from(high);
-  return slot < index.slots() ? search_result{outcome::found, index.sequence(slot)}
-                              : search_result{};
+  const stream_seq first = index_.next_live(high);
+  return first < end ? search_result{outcome::found, first} : search_result{};
 }
 
 step_result stream_store::advance(last_search& search, const subject_filters& filters,
                                   size_t at_most, const last_search::finding& found) const {
   if (lacks_page()) return {false, front()};
-  return {search.advance(index_, filters, at_most, found)};
+  return search.advance(pages_, filters, at_most, found);
 }
 
 // Counting.
@@ -210,7 +217,7 @@ step_result stream_store::advance(last_search& search, const subject_filters& fi
 step_result stream_store::advance(message_count& count, const subject_filters& filters,
                                   size_t at_most) const {
   if (!filters.takes_all() && lacks_page()) return {false, front()};
-  return {count.advance(index_, filters, at_most)};
+  return count.advance(pages_, filters, at_most);
 }
 
 uint64_t stream_store::messages_from(stream_seq from) const { return index_.messages_from(from); }
@@ -244,7 +251,7 @@ result<place> stream_store::place_of(stream_seq sequence) const {
 }
 
 std::function<result<place>()> stream_store::place_later(stream_seq sequence) const {
-  return [where = reader_->place_of(sequence)] { return where; };
+  return reader_->place_later(sequence, files_);
 }
 
 result<message_view> stream_store::read(stream_seq sequence) const {

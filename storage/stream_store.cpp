@@ -3,6 +3,7 @@
 #include <sodium.h>
 
 #include <algorithm>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,13 @@ constexpr size_t memory_segment_bytes = 1 << 20;
 /// settle: those of a few, or of more if that costs less than a pass over all subjects.
 constexpr size_t few_messages = 64, some_messages = 2048, subjects_per_read = 16;
 constexpr size_t most_bytes_read = 4 << 20;
+
+bool is_ready_to_page(const message_index& index, const segment& in) {
+  // The index lacks an erased message, which an entry may count until it is settled.
+  const bool may_lack_one =
+      in.erasures > 0 && index.is_unsettled() && in.index.first() < index.marks.live;
+  return in.new_pages && in.file && !may_lack_one;
+}
 
 uint64_t system_random() {
   uint64_t number;
@@ -41,9 +49,9 @@ store_options completed(store_options options) {
 } // namespace
 
 stream_store::stream_store(file_system& files, store_options options)
-    : files_(std::make_shared<stream_files>(stream_files{&files, options.directory, options.key,
-                                                         options.on_lost, options.synced,
-                                                         options.on_read_failure})),
+    : files_(std::make_shared<stream_files>(
+        stream_files{&files, options.directory, options.key, options.on_lost, options.synced,
+                     options.on_read_failure, options.cache, options.on_bad_index})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() {
@@ -60,10 +68,16 @@ result<std::unique_ptr<stream_store>> stream_store::open(file_system& files, sto
     extent = stored->messages;
   }
   if (options.extent == extent_rule::skip) options.synced = extent.next - 1;
-  std::unique_ptr<stream_store> store{new stream_store{files, std::move(options)}};
-  if (auto done = store->recover(known, extent); !done) return done.error();
-  store->set_paging(store->options_.pages);
-  return store;
+  // The store has removed an index that contradicts its segment, so the next start scans that one.
+  for (size_t attempts = 1;; ++attempts) {
+    std::unique_ptr<stream_store> store{new stream_store{files, options}};
+    store->options_.pages = options.pages && options.kind == medium::disk;
+    const auto done = store->recover(known, extent);
+    if (!done && store->pages_.failure() && attempts <= store->index_.segments.size()) continue;
+    if (!done) return done.error();
+    store->set_paging(options.pages);
+    return store;
+  }
 }
 
 void stream_store::check_extent(const stream_marks& extent) {
@@ -90,7 +104,8 @@ void stream_store::check_extent(const stream_marks& extent) {
 
 result<void> stream_store::recover(const message_visitor& known, const stream_marks& extent) {
   index_.marks.next = index_.marks.live = options_.first;
-  auto report = recover_stream(*files_, options_.mode, index_, known);
+  auto report = recover_stream(*files_, options_.mode, index_, known,
+                               pages() && options_.mode == open_mode::serve ? &pages_ : nullptr);
   if (!report) return report.error();
   recovery_ = std::move(*report);
   const bool keeps_extent = options_.extent != extent_rule::none;
@@ -111,12 +126,12 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
   if (!recovery_.is_vouched) writer_->vouch();
   if (options_.extent == extent_rule::skip && index_.marks.next < extent.next)
     skip(extent.next - index_.marks.next, std::max(extent.last_time, index_.marks.last_time));
-  reader_.emplace(*files_, index_, *writer_);
+  reader_.emplace(*files_, pages_, *writer_);
   if (index_.messages() == 0) return {};
   std::string buffer;
-  const auto first = reader_->place_of(index_.marks.live);
-  if (!first) return first.error();
-  if (const auto message = first->read(buffer, wait_mode::may_wait)) {
+  const auto first = place_later(index_.marks.live)();
+  if (!first && first.error().code != errc::malformed) return first.error();
+  if (const auto message = first ? first->read(buffer, wait_mode::may_wait) : first.error()) {
     timed_ = message->sequence;
     first_time_ = message->time;
   }
@@ -125,9 +140,13 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
 }
 
 std::function<result<void>()> stream_store::prefetch(stream_seq sequence) const {
-  return [locate = place_later(sequence), files = files_,
+  auto locate = place_later(sequence);
+  return [fetch_pages = pages_.take_misses(), locate = std::move(locate), files = files_,
           is_withheld = is_page_withheld_]() -> result<void> {
     if (is_withheld) *is_withheld = false;
+    const result<void> fetched = fetch_pages();
+    if (!fetched && files->on_read_failure) files->on_read_failure(fetched.error());
+    if (!fetched) return fetched;
     const result<place> where = locate();
     std::string buffer;
     const auto message = where ? where->read(buffer, wait_mode::prefetch) : where.error();
@@ -165,9 +184,43 @@ std::optional<stream_seq> stream_store::with_pages_for(std::span<const planned_r
                                                        const std::function<void()>& change) {
   if (!removals.empty() && lacks_page()) return front();
   has_planned_pages_ = true;
-  change(); // an exception ends the store
+  bool is_done = true;
+  if (removals.empty() || !index_.has_paged_segments()) change(); // an exception ends the store
+  else is_done = upkeep_.with_pages_for(removals, change);
   has_planned_pages_ = false;
-  return std::nullopt;
+  return is_done ? std::nullopt : std::optional{front()};
+}
+
+bool stream_store::can_page() const {
+  constexpr ptrdiff_t most_held_segments = 8;
+  if (!pages() || writer_->is_replacing() || !compaction_.expired()) return false;
+  const auto first = index_.first_resident();
+  const ptrdiff_t full = index_.segments.end() - first - 1;
+  return full > 0 && is_ready_to_page(index_, **first)
+         && (index_.paging_hold.use_count() == 1 || full > most_held_segments);
+}
+
+void stream_store::page_full_segments() {
+  constexpr int most_at_once = 16;
+  // A pass that began anew for each segment might never reach the last subjects.
+  if (index_.is_unchaining() || !can_page()) return;
+  // All at once, so that a count which has held them off gets the same time again.
+  for (int count = 0; count < most_at_once; ++count) {
+    segment& in = **index_.first_resident();
+    if (!is_ready_to_page(index_, in)) break;
+    for (store_snapshot* one : snapshots_)
+      one->before_paging(in, in.new_pages);
+    index_.page_next(std::exchange(in.new_pages, nullptr));
+  }
+}
+
+void stream_store::adopt_new_pages() {
+  for (const auto& in : index_.segments) {
+    if (!in->is_paged()) break;
+    if (in->new_pages && pages_.adopt(*in, in->new_pages)) in->new_pages = nullptr;
+    else if (!in->new_pages) pages_.adopt_successor(*in);
+  }
+  pages_.close_removed();
 }
 
 /// The leader takes its entry at the end of each turn, so the caller finds room after its prefetch.
@@ -205,51 +258,67 @@ uint64_t stream_store::size_of(size_t subject, size_t headers, size_t body) cons
 
 // Removing.
 
-removed stream_store::remove_known(stream_seq sequence, std::string_view subject, bool erase) {
-  if (recorder_) recorder_->on_remove(sequence, subject, erase, is_paged(sequence));
-  return remove_unrecorded(sequence, subject, erase);
+std::optional<removed> stream_store::remove_known(stream_seq sequence, std::string_view subject,
+                                                  bool erase) {
+  if (defers_removal(sequence)) return std::nullopt;
+  const auto facts = upkeep_.prepare(sequence, subject);
+  if (!facts) return std::nullopt;
+  const bool needs_pages = is_paged(sequence) || facts->last_paged != stream_seq{};
+  if (recorder_) recorder_->on_remove(sequence, subject, erase, needs_pages);
+  return remove_unrecorded(sequence, subject, *facts, erase);
 }
 
-void stream_store::erase_slot(segment& in, size_t slot) {
+void stream_store::erase_record(stream_seq sequence, const record_spot& record) {
   for (store_snapshot* one : snapshots_)
-    one->before_erase(in, slot);
-  writer_->erase(in, slot);
+    one->before_erase(*record.in, sequence);
+  writer_->erase(sequence, record);
 }
 
-removed stream_store::remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase) {
+removed stream_store::remove_unrecorded(stream_seq sequence, std::string_view subject,
+                                        const removal_facts& facts, bool erase) {
   if (observer_ || erase) subject = removed_subject_.assign(subject);
-  if (erase || !snapshots_.empty()) {
-    const auto at = index_.find(sequence);
-    if (erase) erase_slot(*at.in, at.slot);
+  if (erase) erase_record(sequence, facts.record);
+  if (const auto at = snapshots_.empty() ? message_index::spot{} : index_.find(sequence))
     for (store_snapshot* one : snapshots_)
       one->before_remove(*at.in, at.slot);
-  }
   if (sequence != index_.marks.live) writer_->removed(sequence);
-  const removed gone = index_.remove(sequence, subject);
+  const removed gone = index_.remove(sequence, subject, facts);
   if (observer_) observer_->on_remove(sequence, subject);
   return gone;
 }
 
 result<removed> stream_store::remove(stream_seq sequence, std::string_view subject, bool erase) {
-  if (!index_.find(sequence)) return error{errc::not_found, "no message found"};
-  if (lacks_page() || defers_removal(sequence)) return error{errc::unavailable, "would wait"};
-  return remove_known(sequence, subject, erase);
+  if (!contains(sequence)) return error{errc::not_found, "no message found"};
+  if (const auto gone = lacks_page() ? std::nullopt : remove_known(sequence, subject, erase))
+    return *gone;
+  return error{errc::unavailable, "would wait"};
 }
 
 result<removed> stream_store::remove(stream_seq sequence, bool erase) {
-  if (contains(sequence) && defers_removal(sequence)) return error{errc::unavailable, "would wait"};
   const auto message = read(sequence);
-  if (message) return remove_known(sequence, message->subject, erase);
-  if (message.error().code != errc::malformed) return message.error();
-  return remove_known(sequence, index_.subject_of(sequence), erase); // the record is damaged
+  if (!message && message.error().code != errc::malformed) return message.error();
+  std::optional<removed> gone;
+  if (message) gone = remove_known(sequence, message->subject, erase);
+  else if (index_.find(sequence)) gone = remove_known(sequence, index_.subject_of(sequence), erase);
+  else if (const auto subject = upkeep_.subject_of(sequence)) // the record is damaged
+    gone = remove_known(sequence, *subject, erase);
+  if (gone) return *gone;
+  return error{errc::unavailable, "would wait"};
 }
 
 std::optional<stream_seq> stream_store::erase_removed(stream_seq sequence) {
-  if (sequence >= index_.marks.next || index_.find(sequence)) return std::nullopt;
+  if (sequence >= index_.marks.next || contains(sequence)) return std::nullopt;
   if (lacks_page()) return front();
-  index_.visit_slots({sequence, 1}, [&](segment& in, size_t slot) {
-    if (in.file && in.index.size(slot) > 0) erase_slot(in, slot);
-  });
+  if (sequence >= index_.resident_from()) {
+    index_.visit_slots({sequence, 1}, [&](segment& in, size_t slot) {
+      if (in.file && in.index.size(slot) > 0)
+        erase_record(sequence, message_index::spot{&in, slot}.record());
+    });
+    return std::nullopt;
+  }
+  const auto record = upkeep_.removed_record(sequence);
+  if (!record) return front();
+  if (record->in != nullptr) erase_record(sequence, *record);
   return std::nullopt;
 }
 
@@ -257,6 +326,8 @@ attempt<removed> stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
   if (sequence > marks.live && lacks_page()) return {{}, front()};
+  const std::optional<segment_rest> paged_rest = upkeep_.prepare_front(sequence);
+  if (!paged_rest) return {{}, front()};
   if (recorder_ && sequence > marks.live) recorder_->on_remove_before(sequence, marks.next);
   if (observer_ && sequence > marks.live) observer_->before_remove_before(sequence);
   const stream_seq end = std::clamp(sequence, marks.live, marks.next);
@@ -265,13 +336,47 @@ attempt<removed> stream_store::remove_before(stream_seq sequence) {
   while (marks.live < end && total.messages < (is_small ? some_messages : few_messages)
          && total.bytes < most_bytes_read) {
     const auto message = reader_->read(marks.live);
-    if (!message) break;
-    const removed one = remove_unrecorded(marks.live, message->subject, false);
+    const auto facts = message ? upkeep_.prepare(marks.live, message->subject) : std::nullopt;
+    if (!facts) break;
+    const removed one = remove_unrecorded(marks.live, message->subject, *facts, false);
     total.messages += one.messages;
     total.bytes += one.bytes;
   }
-  const removed rest = index_.remove_before(sequence);
+  const removed rest = index_.remove_before(sequence, *paged_rest);
   return {{total.messages + rest.messages, total.bytes + rest.bytes}};
+}
+
+walk_outcome stream_store::purge_paged(purge_request& request, size_t at_most) {
+  const subject_filters filters{{request.filter}};
+  const uint64_t until = steps_until(index_.steps, at_most);
+  segment_pass& pass = request.paged;
+  std::vector<stream_seq> messages;
+  bool has_removed = false;
+  const auto visit = [&](const visited_run& run) {
+    if (run.last() < std::max(pass.low, index_.marks.live)) return walk_outcome::done;
+    const auto e = upkeep_.settled_entry(run.subject());
+    uint64_t left = e.known ? e.known->total() : 0;
+    if (!e.needs_read && left <= request.keep) return walk_outcome::done;
+    if (e.needs_read || !run.read(std::max(pass.low, index_.marks.live), pass.high, messages))
+      return walk_outcome::miss;
+    for (auto at = messages.begin(); at != messages.end() && left > request.keep; ++at, --left) {
+      if (std::exchange(has_removed, true) && ++index_.steps >= until) return walk_outcome::more;
+      const auto gone = remove_known(*at, run.subject(), false);
+      if (!gone) return walk_outcome::miss;
+      request.total.messages += gone->messages;
+      request.total.bytes += gone->bytes;
+    }
+    return walk_outcome::done;
+  };
+  while (const auto in =
+             pass.enter(index_, filters, {}, std::min(request.before, index_.resident_from()))) {
+    if (const auto how = pass.walk.advance(pages_, *in, filters, until, visit);
+        how != walk_outcome::done)
+      return how;
+    pass.low = pass.high;
+    if (index_.steps >= until) return walk_outcome::more;
+  }
+  return walk_outcome::done;
 }
 
 std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_most) {
@@ -287,6 +392,10 @@ std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_
     return gone.needs_read;
   }
   if (lacks_page()) return front();
+  if (const auto how =
+          index_.has_paged_segments() ? purge_paged(request, at_most) : walk_outcome::done;
+      how != walk_outcome::done)
+    return step_of(how, index_).needs_read;
   std::vector<std::string> found;
   const auto note = [&](std::string_view subject, message_index::entry e) {
     if (index_.normalize(e) && e.messages > request.keep && e.first < before)
@@ -295,16 +404,20 @@ std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_
   std::string next = request.next_subject;
   request.done = !visit_entries(request.filter, next, at_most, note);
   for (const std::string& subject : found)
-    for (auto left = index_.subject(subject);
-         left && left->messages > request.keep && left->first < before;
-         left = index_.subject(subject)) {
-      if (at_most == 0 || defers_removal(left->first)) {
+    for (;; --at_most) {
+      const auto [left, missing] = upkeep_.settled_entry(subject);
+      // Paged messages that are left are older ones, which stay.
+      if (!missing
+          && (!left || left->paged > 0 || left->messages <= request.keep || left->first >= before))
+        break;
+      const auto gone =
+          missing || at_most == 0 ? std::nullopt : remove_known(left->first, subject, false);
+      if (!gone) {
         request.next_subject = subject;
         request.done = false;
-        return at_most == 0 ? std::nullopt : std::optional{left->first};
+        return at_most == 0 && !missing ? std::nullopt : std::optional{front()};
       }
-      --at_most;
-      count(remove_known(left->first, subject, false));
+      count(*gone);
     }
   request.next_subject = std::move(next);
   return std::nullopt;
@@ -318,8 +431,15 @@ stream_seq stream_store::old_segments_end(int64_t time) const {
 }
 
 step_result stream_store::settle(size_t at_most) {
+  if (pages_.failure()) throw std::runtime_error(pages_.failure()->context);
+  page_full_segments();
+  index_.unchain(at_most);
   if (index_.is_unsettled() && lacks_page()) return {false, front()};
-  return {!index_.settle(at_most)};
+  if (const auto how = upkeep_.settle(steps_until(index_.steps, at_most));
+      how != walk_outcome::done)
+    return step_of(how, index_);
+  index_.settle(at_most);
+  return {!has_settling_work()};
 }
 
 // Writing.
@@ -336,6 +456,7 @@ void stream_store::committed(write_job& job) {
   for (store_snapshot* one : snapshots_)
     one->drop_written_blocks();
   reader_->close_removed();
+  pages_.close_removed();
   if (job.removes_files()) reader_->forget_removed();
 }
 
@@ -349,7 +470,8 @@ result<void> stream_store::commit_here() {
 
 void stream_store::rest() {
   writer_->rest();
-  reader_.emplace(*files_, index_, *writer_);
+  pages_.rest();
+  reader_.emplace(*files_, pages_, *writer_);
 }
 
 void stream_store::set_space_rule(const space_rule& rule) {
@@ -357,17 +479,35 @@ void stream_store::set_space_rule(const space_rule& rule) {
   writer_->set_rule(rule);
 }
 
+bool stream_store::can_plan_compaction() const {
+  if (writer_->is_replacing()) return false;
+  // A stream at its limit may never be settled, and has to page all the same.
+  const auto first = index_.first_resident();
+  return !index_.is_unsettled()
+         || (pages() && *first != index_.segments.back() && needs_index(**first, true));
+}
+
 std::shared_ptr<compaction> stream_store::plan_compaction() {
   if (writer_->is_replacing()) return nullptr;
   if (index_.segments.size() < 2) return nullptr;
-  auto copy = plan_copy(*files_, index_,
-                        {options_.stream_id, options_.random(), space().segment_bytes, compress_,
-                         rule_.parts, rule_.most_copied});
-  if (copy || options_.kind == medium::memory) return copy;
-  return plan_summaries(*files_, index_);
+  adopt_new_pages();
+  page_full_segments();
+  // The index of a paged copy is in memory until it is written, so many copies must not delay that.
+  std::shared_ptr<compaction> work;
+  if (std::exchange(has_copied_, false) && pages()) work = plan_summaries(*files_, index_, true);
+  if (!work) {
+    work = plan_copy(*files_, index_,
+                     {options_.stream_id, options_.random(), space().segment_bytes, compress_,
+                      rule_.parts, rule_.most_copied});
+    has_copied_ = work != nullptr;
+  }
+  if (!work && options_.kind == medium::disk) work = plan_summaries(*files_, index_, pages());
+  compaction_ = work;
+  return work;
 }
 
 void stream_store::compacted(const compaction& done) {
+  compaction_.reset();
   done.install(index_, *writer_);
   writer_->vouch();
 }

@@ -10,8 +10,8 @@
 // in memory, the result is a miss (store_outcomes.hpp): `needs_read`, or the error `unavailable`
 // for the sequence of the call. Only a store that is_paged() misses more than records.
 //
-// Costs are O(log n) unless a comment says otherwise. Memory: 8 bytes per message, 31 to 58 per
-// subject.
+// Costs are O(log n) unless a comment says otherwise. Memory: 8 bytes for each message in a
+// resident segment, 31 to 58 for each subject, and 12 more if it has paged messages.
 #pragma once
 
 #include <algorithm>
@@ -35,6 +35,7 @@
 #include "storage/files/file_system.hpp"
 #include "storage/index/index_searches.hpp"
 #include "storage/index/message_index.hpp"
+#include "storage/index/paged_upkeep.hpp"
 #include "storage/message.hpp"
 #include "storage/segment/stream_reader.hpp"
 #include "storage/segment/stream_recovery.hpp"
@@ -69,6 +70,10 @@ struct store_options {
   std::function<void(const error&)> on_read_failure{};
   /// The index of full segments may stay on the disk; see stream_store::set_paging().
   bool pages = false;
+  /// For those pages. A store without one keeps all segments resident.
+  std::shared_ptr<page_cache> cache{};
+  /// Told of each index file that was damaged or missing, and is built anew; on any thread.
+  std::function<void(const std::string& path)> on_bad_index{};
   /// For tests of a store's users. Each call that may need a page asks it. After a yes, all of them
   /// miss until a prefetch() has run.
   std::function<bool()> withholds_page{};
@@ -99,18 +104,6 @@ struct subject_total {
   stream_seq last{};
 };
 
-/// A removal that its caller is about to make; see stream_store::with_pages_for().
-struct planned_removal {
-  enum class kind : uint8_t {
-    message, // remove()
-    erasure, // remove() with `erase`, or erase_removed() if the message is gone
-    front,   // remove_before()
-  };
-  kind what = kind::message;
-  stream_seq sequence{};
-  std::string_view subject{}; // of a message that is there
-};
-
 /// A purge in steps. Set the first three, call purge() until `done`.
 struct purge_request {
   std::string filter = ">";
@@ -119,7 +112,8 @@ struct purge_request {
 
   removed total;
   bool done = false;
-  std::string next_subject; // where the next step begins
+  segment_pass paged{};     // the paged segments come first, one by one
+  std::string next_subject; // where the next step through the others begins
 };
 
 /// Follows the staged state of a store. It may read the store, but must not change it. It hears of
@@ -181,9 +175,12 @@ public:
   /// between them. Otherwise returns the miss, whose prefetch() brings the pages of all.
   [[nodiscard]] std::optional<stream_seq> with_pages_for(std::span<const planned_removal> removals,
                                                          const std::function<void()>& change);
-  /// Does a step of the work that removals have left: looks at up to `at_most` subjects.
+  /// Does a step of the work that removals and paging have left: looks at up to `at_most` subjects.
+  /// Throws if a paged segment has lost messages together with its index; open the store anew then.
   step_result settle(size_t at_most);
-  bool has_settling_work() const { return index_.is_unsettled(); }
+  bool has_settling_work() const {
+    return index_.is_unsettled() || index_.is_unchaining() || pages_.failure() || can_page();
+  }
   /// The observer has yet to hear of some removed messages.
   bool is_unsettled() const { return index_.is_unsettled(); }
   /// The observer has heard of all removed messages before the result.
@@ -282,7 +279,7 @@ public:
   /// Repeats `call`, which returns its miss, until that is none. Waits for the disk.
   result<void> wait_for_reads(const std::function<std::optional<stream_seq>()>& call) const;
   /// Counts the misses of pages. Unlike that of a record, a repeated one shows no failure.
-  uint64_t page_waits() const { return page_waits_; }
+  uint64_t page_waits() const { return page_waits_ + pages_.waits(); }
 
   // Segments.
 
@@ -293,7 +290,7 @@ public:
   /// Allows or forbids to page more segments. Those that are paged stay so while the store is open.
   void set_paging(bool on);
   /// Returns whether a call may miss a page, now or before the next set_paging().
-  bool is_paged() const { return is_page_withheld_ != nullptr; }
+  bool is_paged() const { return is_page_withheld_ || index_.has_paged_segments(); }
 
   // Writing.
 
@@ -340,7 +337,7 @@ public:
   /// The stream is quiet: gives back space that was allocated ahead, and all of an empty stream.
   void shrink() { writer_->shrink(); }
   /// False while plan_compaction() has to wait for a job, or for settle().
-  bool can_plan_compaction() const { return !writer_->is_replacing() && !index_.is_unsettled(); }
+  bool can_plan_compaction() const;
 
   /// Full segments are compressed from now on, by compactions; those that are stay so.
   void set_compression(bool on) { compress_ = on && options_.kind == medium::disk; }
@@ -361,10 +358,21 @@ private:
 
   result<void> recover(const message_visitor& known, const stream_marks& extent);
   void check_extent(const stream_marks& extent);
-  removed remove_known(stream_seq sequence, std::string_view subject, bool erase);
-  removed remove_unrecorded(stream_seq sequence, std::string_view subject, bool erase);
-  void erase_slot(segment& in, size_t slot);
-  bool is_paged(stream_seq /*sequence*/) const { return is_paged(); }
+  /// Returns nothing at a miss.
+  std::optional<removed> remove_known(stream_seq sequence, std::string_view subject, bool erase);
+  removed remove_unrecorded(stream_seq sequence, std::string_view subject,
+                            const removal_facts& facts, bool erase);
+  void erase_record(stream_seq sequence, const record_spot& record);
+  walk_outcome purge_paged(purge_request& request, size_t at_most);
+  bool is_paged(stream_seq sequence) const {
+    return is_page_withheld_ || sequence < index_.resident_from();
+  }
+  bool pages() const { return options_.pages && options_.cache; }
+  /// Returns whether the first resident segment can be paged now.
+  bool can_page() const;
+  void page_full_segments();
+  /// Gives the paged segments the index files that were written or rebuilt meanwhile.
+  void adopt_new_pages();
   /// Returns whether the leader's entry is full of removals for which followers need pages.
   bool defers_removal(stream_seq sequence) const;
   /// Returns whether `withholds_page` makes the present call miss.
@@ -385,6 +393,10 @@ private:
   space_rule rule_;
   store_options options_;
   message_index index_;
+  mutable page_reader pages_{files_, index_};
+  mutable paged_upkeep upkeep_{index_, pages_};
+  std::weak_ptr<compaction> compaction_; // until compacted()
+  bool has_copied_ = false;              // that compaction was a copy
   stream_ids ids_;
   std::optional<stream_writer> writer_;
   mutable std::optional<stream_reader> reader_;

@@ -6,6 +6,7 @@
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
+#include "storage/index/index_file.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -76,7 +77,17 @@ subject_table::entry without_removed(segment_index& slots, stream_seq first) {
 
 void index_builder::add(const std::shared_ptr<segment>& in, segment_summary& summary) {
   index_.segments.push_back(in);
-  fill_slots(*in, summary);
+  if (in->pages) {
+    const index_head& head = in->pages->head();
+    in->gaps = head.stored;
+    index_.count_in(*in, {head.stored->messages(), head.record_bytes, head.with_headers});
+    index_.resident_from_ = summary.marks.next;
+    summary.subjects = std::string{};
+  } else {
+    if (index_.segments.size() > 1 && index_.segments.end()[-2]->is_paged())
+      index_.resident_from_ = in->index.first();
+    fill_slots(*in, summary);
+  }
   in->last_time = summary.newest;
   index_.marks.next = summary.marks.next;
   index_.marks.last_time = summary.marks.last_time;
@@ -136,7 +147,7 @@ result<void> index_builder::finish(stream_seq live, const summary_source& again)
   size_t merged_bytes = 0, added_bytes = 0; // of the batch's first list, and of the others
   for (size_t position = 0; position < lists_.size(); ++position) {
     segment& in = *index_.segments[position];
-    if (in.messages == 0) continue;
+    if (in.messages == 0 || in.is_paged()) continue;
     if (added_bytes > std::max(batch_bytes_, merged_bytes) && !lists_[position].kept) {
       subject_list_appender merged{index_.marks.live, merged_bytes + added_bytes};
       merge(std::exchange(batch, {}), merged);

@@ -33,6 +33,7 @@ public:
       : index_(index), batch_bytes_(batch_bytes) {}
 
   /// Fills the slots of the next segment and applies its removals. Takes the summary's subjects.
+  /// A segment that has `pages` gets only its totals; paged_builder does the rest.
   void add(const std::shared_ptr<segment>& in, segment_summary& summary);
   /// Removes all messages before `live`, and fills the table of subjects. Fails if `again` does, or
   /// gives other subjects than add() has got.

@@ -362,6 +362,10 @@ size_t index_page::memory() const {
   if (shared > size_ || shared + rest.size() > UINT16_MAX || messages - 1 >= most_in_page
       || from > UINT32_MAX || span > UINT32_MAX - from || span < messages - 1)
     fields_.fail();
+  if (messages > 2 && span != messages - 1) {
+    postings_page = take_u32(fields_);
+    postings_offset_ = fields_.number();
+  }
   if (!fields_.ok()) return false;
   count = static_cast<uint32_t>(messages);
   first = static_cast<uint32_t>(from);
@@ -371,11 +375,7 @@ size_t index_page::memory() const {
   if (rest.size() <= short_rest && fields_.rest().size() >= short_rest)
     std::memcpy(&buffer_[shared], rest.data(), short_rest);
   else rest.copy(&buffer_[shared], rest.size());
-  if (has_postings()) {
-    postings_page = take_u32(fields_);
-    postings_offset_ = fields_.number();
-  }
-  return fields_.ok();
+  return true;
 }
 
 [[gnu::flatten]] bool run_reader::read_sequences(std::string_view page,

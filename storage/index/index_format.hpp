@@ -74,7 +74,7 @@ class run_reader {
 public:
   explicit run_reader(std::string_view page) : fields_(page) {}
 
-  /// Moves to the next run. Returns false at the end, and at bytes that make no sense.
+  /// Moves to the next run. Returns false and stays at the end, and at bytes that make no sense.
   bool next();
   bool is_malformed() const { return !fields_.ok(); }
 

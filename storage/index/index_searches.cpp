@@ -59,6 +59,33 @@ bool message_count::advance(const message_index& index, const subject_filters& f
   return false;
 }
 
+void message_count::choose_parts(const message_index& index, const subject_filters& filters) {
+  wanted_ = from_ = std::max({from_, index.marks.live, stream_seq{1}});
+  resident_from_ = index.resident_from();
+  if (from_ < resident_from_ && !covers_all_subjects(index.subjects(), filters)) {
+    is_from_front_ = from_ == index.settled_before();
+    if (!is_from_front_) from_ = resident_from_;
+  }
+  if (!is_from_front_) paging_hold_ = index.paging_hold;
+}
+
+step_result message_count::advance(page_reader& pages, const subject_filters& filters,
+                                   size_t at_most) {
+  const message_index& index = pages.index();
+  const uint64_t until = steps_until(index.steps, at_most);
+  if (paging_hold_ && resident_from_ != index.resident_from())
+    *this = message_count{wanted_, told_};
+  if (!filters.takes_all() && !is_from_front_ && !unchain_for(index, filters, at_most)) return {};
+  if (first_ == stream_seq{}) choose_parts(index, filters);
+  if (!paged_) {
+    if (!advance(index, filters, at_most)) return {};
+    paging_hold_ = nullptr;
+    if (wanted_ == from_) return {true};
+    paged_.emplace(wanted_, from_, message_span{messages_, first_, {}});
+  }
+  return step_of(paged_->advance(pages, filters, until), index);
+}
+
 bool message_count::scan(const message_index& index, const subject_filters& filters,
                          size_t at_most) {
   using enum backward_scan::outcome;
@@ -81,6 +108,11 @@ bool message_count::walk(const message_index& index, const subject_filters& filt
   const auto begin = [this](std::string_view, const subject_walk::entry& e) {
     earlier_ = later_ = 0;
     is_stale_ = false;
+    if (is_from_front_) {
+      messages_ += e.total();
+      first_ = std::min(first_, e.paged > 0 ? std::max(from_, e.paged_first) : e.first);
+      return false;
+    }
     if (e.first < from_) return e.last >= from_;
     messages_ += e.messages;
     first_ = std::min(first_, e.first);
@@ -104,6 +136,7 @@ bool message_count::walk(const message_index& index, const subject_filters& filt
 }
 
 void message_count::on_append(stream_seq sequence, std::string_view subject) {
+  if (paged_) return paged_->on_append();
   if (sequence >= from_ && walk_.has_passed(subject)) ++messages_;
   if (!scan_) return;
   scan_->on_append(sequence);
@@ -111,6 +144,7 @@ void message_count::on_append(stream_seq sequence, std::string_view subject) {
 }
 
 void message_count::on_remove(stream_seq sequence, std::string_view subject) {
+  if (paged_) return paged_->on_remove(sequence, subject);
   if (walk_.has_visited(subject, sequence)) --earlier_;
   else if (sequence >= from_ && walk_.has_passed(subject)) --messages_;
   if (scan_ && scan_->has_passed(sequence)) --scanned_;
@@ -119,9 +153,11 @@ void message_count::on_remove(stream_seq sequence, std::string_view subject) {
 bool last_search::advance(const message_index& index, const subject_filters& filters,
                           size_t at_most, const finding& found) {
   const auto begin = [&](std::string_view subject, const subject_walk::entry& e) {
-    if (e.first > up_to_ || e.last < index.marks.live) return false;
-    if (e.last > up_to_ || !index.find(e.last)) return true;
-    found(subject, e.last);
+    if (e.last < index.marks.live) return false;
+    if (e.last <= up_to_ && index.contains(e.last)) found(subject, e.last);
+    else if (e.messages > 0 && e.first <= up_to_) return true;
+    else if (e.paged > 0 && e.paged_first <= up_to_)
+      paged_.push_back({std::string{subject}, std::min(up_to_, index.resident_from() - 1) + 1});
     return false;
   };
   const auto message = [this](stream_seq sequence) {
@@ -132,6 +168,27 @@ bool last_search::advance(const message_index& index, const subject_filters& fil
     if (best_ >= index.marks.live) found(subject, best_);
   };
   return walk_.advance(index, filters, at_most, begin, message, end);
+}
+
+step_result last_search::advance(page_reader& pages, const subject_filters& filters, size_t at_most,
+                                 const finding& found) {
+  const message_index& index = pages.index();
+  const uint64_t until = steps_until(index.steps, at_most);
+  if (!unchain_for(index, filters, at_most)) return {};
+  if (paged_.empty() && !has_walked_) {
+    has_walked_ = advance(index, filters, at_most, found);
+    std::ranges::reverse(paged_);
+  }
+  while (!paged_.empty()) {
+    paged_subject& one = paged_.back();
+    if (const auto how = find_paged_before(pages, one.name, one.before, until);
+        how != walk_outcome::done)
+      return step_of(how, index);
+    if (one.before != stream_seq{}) found(one.name, one.before);
+    paged_.pop_back();
+    if (index.steps >= until) break;
+  }
+  return {has_walked_ && paged_.empty()};
 }
 
 bool first_search::advance(const message_index& index, const subject_filters& filters,

@@ -5,17 +5,21 @@
 // until that has cost the price of a backward_scan, and then scans. If the scan gives up, the walk
 // goes on where it has paused.
 //
-// Pure.
+// The forms of advance() that take the index are pure, and see only resident segments. Those that
+// take a page_reader add the paged ones.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "storage/index/backward_scan.hpp"
+#include "storage/index/paged_search.hpp"
 #include "storage/index/subject_walk.hpp"
 
 namespace troupe::storage {
@@ -31,21 +35,30 @@ public:
   using changes = change_reports;
 
   explicit message_count(stream_seq from, changes told = changes::reported)
-      : from_(from), told_(told) {}
+      : wanted_(from), from_(from), told_(told) {}
 
   bool advance(const message_index& index, const subject_filters& filters, size_t at_most);
+  /// Counts by the table from the stream's front, and otherwise the resident part first.
+  step_result advance(page_reader& pages, const subject_filters& filters, size_t at_most);
   // Changes of matching subjects since the first call of advance().
   void on_append(stream_seq sequence, std::string_view subject);
   void on_remove(stream_seq sequence, std::string_view subject);
 
-  uint64_t messages() const { return messages_; }
+  uint64_t messages() const { return paged_ ? paged_->counted().messages : messages_; }
   /// None of them is before it.
-  stream_seq first() const { return first_; }
+  stream_seq first() const { return paged_ ? paged_->counted().first : first_; }
 
 private:
   bool walk(const message_index& index, const subject_filters& filters, size_t at_most);
   bool scan(const message_index& index, const subject_filters& filters, size_t at_most);
 
+  void choose_parts(const message_index& index, const subject_filters& filters);
+
+  stream_seq wanted_; // before from_ if a paged_count has to follow
+  std::optional<paged_count> paged_;
+  std::shared_ptr<const void> paging_hold_; // paging would make the resident part begin again
+  stream_seq resident_from_{};
+  bool is_from_front_ = false; // of paged segments
   subject_walk walk_;
   std::optional<backward_scan> scan_;
   uint64_t scanned_ = 0;       // the messages in the part that scan_ has passed
@@ -69,8 +82,17 @@ public:
   explicit last_search(stream_seq up_to = stream_seq{UINT64_MAX}) : up_to_(up_to) {}
   bool advance(const message_index& index, const subject_filters& filters, size_t at_most,
                const finding& found);
+  step_result advance(page_reader& pages, const subject_filters& filters, size_t at_most,
+                      const finding& found);
 
 private:
+  struct paged_subject {
+    std::string name;
+    stream_seq before; // as find_paged_before() has left it
+  };
+
+  std::vector<paged_subject> paged_; // that the last step of the walk has left
+  bool has_walked_ = false;
   subject_walk walk_;
   stream_seq up_to_, best_{};
 };

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/invariant.hpp"
+#include "storage/index/index_file.hpp"
 #include "storage/segment/segment_format.hpp"
 
 namespace troupe::storage {
@@ -16,9 +18,9 @@ uint64_t message_index::accounted(const record_sums& records) const {
   return texts + 30 * records.count + 4 * records.with_headers;
 }
 
-uint64_t message_index::accounted(const spot& at) const {
-  const size_t seal = at.in->has_encrypted_records() ? seal_bytes : 0;
-  return accounted(at.in->index.size(at.slot) - seal, at.in->index.has_headers(at.slot));
+uint64_t message_index::accounted(const record_spot& record) const {
+  const size_t seal = record.in->has_encrypted_records() ? seal_bytes : 0;
+  return accounted(record.size - seal, record.has_headers);
 }
 
 std::deque<std::shared_ptr<segment>>::const_iterator
@@ -30,6 +32,11 @@ message_index::segment_from(stream_seq sequence) const {
   return at == segments.begin() ? at : std::prev(at);
 }
 
+stream_seq message_index::segment_end(stream_seq sequence) const {
+  const auto next = std::next(segment_from(sequence));
+  return next == segments.end() ? marks.next : (*next)->index.first();
+}
+
 message_index::spot message_index::slot_of(stream_seq sequence) const {
   if (segments.empty()) return {};
   segment* const in = segment_from(sequence)->get();
@@ -38,15 +45,25 @@ message_index::spot message_index::slot_of(stream_seq sequence) const {
 }
 
 message_index::spot message_index::find(stream_seq sequence) const {
-  if (sequence < marks.live || sequence >= marks.next) return {};
+  if (sequence < marks.live || sequence < resident_from_ || sequence >= marks.next) return {};
   const spot at = slot_of(sequence);
   return at && at.in->index.live(at.slot) ? at : spot{};
+}
+
+bool message_index::contains(stream_seq sequence) const {
+  if (sequence >= resident_from_ || sequence < marks.live) return static_cast<bool>(find(sequence));
+  const segment& in = **segment_from(sequence);
+  return in.is_paged() && in.gaps->has_message(sequence);
 }
 
 stream_seq message_index::next_live(stream_seq from) const {
   from = std::max(from, marks.live);
   for (auto at = segment_from(from); at != segments.end(); ++at) {
     if ((*at)->messages == 0) continue;
+    if ((*at)->is_paged()) {
+      if (const auto next = (*at)->gaps->next_message(from)) return *next;
+      continue;
+    }
     const segment_index& index = (*at)->index;
     for (size_t slot = index.find_from(from); slot < index.slots(); ++slot)
       if (index.live(slot)) return index.sequence(slot);
@@ -56,6 +73,10 @@ stream_seq message_index::next_live(stream_seq from) const {
 
 stream_seq message_index::next_gap(stream_seq from, stream_seq end) const {
   while (from < end) {
+    if (from < resident_from_ && contains(from)) {
+      from = (*segment_from(from))->gaps->next_gap(from);
+      continue;
+    }
     const spot at = find(from);
     if (!at) return from;
     const segment_index& index = at.in->index;
@@ -90,6 +111,7 @@ stream_seq message_index::skip_to_headers(stream_seq from, size_t at_most) const
 stream_seq message_index::last_live() const {
   for (auto in = segments.rbegin(); in != segments.rend(); ++in) {
     if ((*in)->messages == 0) continue;
+    if ((*in)->is_paged()) return (*in)->gaps->last_message().value();
     const segment_index& index = (*in)->index;
     for (size_t slot = index.slots(); slot-- > 0;)
       if (index.live(slot)) return index.sequence(slot);
@@ -107,6 +129,7 @@ uint64_t message_index::messages_from(stream_seq from) const {
       continue;
     }
     if (in.messages == 0) break;
+    if (in.is_paged()) return count + in.gaps->messages_between(from, marks.next);
     const size_t first = in.index.find_from(from);
     steps += (in.index.slots() - first) / slots_per_step;
     for (size_t slot = first; slot < in.index.slots(); ++slot)
@@ -169,10 +192,10 @@ void message_index::add(const message_view& message, uint64_t offset, size_t rec
   const entry alone{1, message.sequence, message.sequence};
   auto known = subjects_.insert(message.subject, alone);
   if (!known) return;
-  const spot before = slot_of(known->last);
-  if (!before && known->last < marks.live) {
-    subjects_.put(message.subject, alone);
-    return;
+  const spot before = known->messages > 0 ? slot_of(known->last) : spot{};
+  if (known->messages == 0 || (!before && known->last < marks.live)) {
+    known->messages = 0;
+    known->first = message.sequence;
   }
   if (before) before.in->index.lead(before.slot, message.sequence);
   known->last = message.sequence;
@@ -181,7 +204,7 @@ void message_index::add(const message_view& message, uint64_t offset, size_t rec
 }
 
 bool message_index::normalize(entry& e) const {
-  if (subjects_.size() == 1 && messages_ > 0) {
+  if (subjects_.size() == 1 && messages_ > 0 && !has_paged_segments()) {
     e.messages = static_cast<uint32_t>(messages_);
     e.first = marks.live;
     return true;
@@ -189,19 +212,21 @@ bool message_index::normalize(entry& e) const {
   if (e.last < marks.live) return false;
   for (; e.first != stream_seq{} && e.first < marks.live; e.first = next_counted(e.first))
     --e.messages;
-  return e.first != stream_seq{};
+  return e.first != stream_seq{} || (e.paged > 0 && contains(e.last));
+}
+
+void message_index::update(std::string_view subject, const entry& e) const {
+  if (e.total() > 0) subjects_.put(subject, e);
+  else subjects_.erase(subject);
 }
 
 std::optional<message_index::entry> message_index::subject(std::string_view subject) const {
   auto e = subjects_.find(subject);
   if (!e || e->last < marks.live) return std::nullopt;
-  if (e->first < marks.live && subjects_.size() > 1) {
+  if (e->messages > 0 && e->first < marks.live && (subjects_.size() > 1 || has_paged_segments())) {
     settle_entry(subject, *e, ~size_t{0});
-    if (e->messages == 0) {
-      subjects_.erase(subject);
-      return std::nullopt;
-    }
-    subjects_.put(subject, *e);
+    update(subject, *e);
+    if (e->total() == 0) return std::nullopt;
   }
   return normalize(*e) ? e : std::nullopt;
 }
@@ -222,7 +247,7 @@ std::string message_index::subject_of(stream_seq sequence) const {
 }
 
 void message_index::find_last(std::string_view subject, entry& e) const {
-  if (find(e.last)) return;
+  if (contains(e.last)) return;
   for (stream_seq at = e.first; at != stream_seq{}; at = next_counted(at))
     e.last = at;
   end_chain(e.last);
@@ -233,13 +258,21 @@ void message_index::find_last(std::string_view subject, entry& e) const {
   }
 }
 
-void message_index::take_off(const spot& at) {
-  const uint64_t size = accounted(at);
-  at.in->live_record_bytes -= at.in->index.size(at.slot);
-  --at.in->messages;
-  at.in->bytes -= size;
+void message_index::take_off(const record_spot& record) {
+  const uint64_t size = accounted(record);
+  record.in->live_record_bytes -= record.size;
+  --record.in->messages;
+  record.in->bytes -= size;
   --messages_;
   bytes_ -= size;
+}
+
+void message_index::take_off_paged(stream_seq sequence, const record_spot& record) {
+  take_off(record);
+  std::shared_ptr<const gap_set>& gaps = record.in->gaps;
+  // Dropping this copy orders the reads of other threads before the change; use_count() does not.
+  if (std::shared_ptr(gaps).use_count() > 2) gaps = std::make_shared<gap_set>(*gaps);
+  const_cast<gap_set&>(*gaps).remove(sequence); // no set is made as a constant
 }
 
 void message_index::drop_first(entry& e) const {
@@ -251,6 +284,7 @@ void message_index::drop_first(entry& e) const {
 
 void message_index::settle_entry(std::string_view subject, entry& e, size_t at_most) const {
   constexpr size_t reported_at_once = 2048;
+  if (e.paged > 0) return; // those go first: the chain's messages might be paged behind them
   while (e.messages > 0 && e.first < marks.live && at_most > 0) {
     settled_.push_back(e.first);
     drop_first(e);
@@ -262,22 +296,35 @@ void message_index::settle_entry(std::string_view subject, entry& e, size_t at_m
   }
 }
 
-removed message_index::remove(stream_seq sequence, std::string_view subject) {
+void message_index::remove_resident(const spot& at, stream_seq sequence, std::optional<entry>& e) {
+  const bool is_bridge = e && e->first != sequence;
+  // The first message's slot stays live only if that can never make it a counted paged one.
+  if (is_bridge || sequence != marks.live || (e && e->paged > 0))
+    at.in->index.remove(at.slot, is_bridge);
+  if (!e || e->messages == 0) return;
+  if (is_bridge) --e->messages;
+  else drop_first(*e);
+}
+
+removed message_index::remove(stream_seq sequence, std::string_view subject,
+                              const removal_facts& facts) {
   constexpr size_t settled_beside = 64;
   const spot at = find(sequence);
-  if (!at) return {};
   auto e = subjects_.find(subject);
-  if (e) settle_entry(subject, *e, settled_beside);
+  if (e && at) settle_entry(subject, *e, settled_beside);
   const uint64_t before = bytes_;
-  take_off(at);
-  const bool is_bridge = e && e->first != sequence;
-  if (is_bridge || sequence != marks.live) at.in->index.remove(at.slot, is_bridge);
-  if (e && e->messages > 0) {
-    if (is_bridge) --e->messages;
-    else drop_first(*e);
+  const bool is_bridge = at && e && e->first != sequence;
+  if (at) {
+    take_off(facts.record);
+    remove_resident(at, sequence, e);
+  } else {
+    invariant(e && e->paged > 0);
+    take_off_paged(sequence, facts.record);
+    --e->paged;
   }
-  if (e && e->messages > 0) subjects_.put(subject, *e);
-  else if (e) subjects_.erase(subject);
+  if (e && e->messages == 0 && e->paged > 0 && (at || e->last == sequence))
+    e->last = std::max(facts.last_paged, e->paged_first); // or all of them are unsettled
+  if (e) update(subject, *e);
   if (sequence == marks.live) marks.live = messages_ == 0 ? marks.next : next_live(sequence + 1);
   if (is_bridge) unlink_bridges();
   forget_if_empty();
@@ -295,7 +342,8 @@ void message_index::unlink_bridges() {
     // If its place is lost, the rest of a subject waits for the next pass: the others get their
     // turn.
     if (subject == from)
-      at = unlinked_at_ >= e.first && is_counted(unlinked_at_) ? unlinked_at_ : stream_seq{};
+      at = e.messages > 0 && unlinked_at_ >= e.first && is_counted(unlinked_at_) ? unlinked_at_
+                                                                                 : stream_seq{};
     for (++steps; at != stream_seq{} && at != e.last && steps < end;)
       at = next_counted(at);
     if (steps < end) return true;
@@ -305,7 +353,7 @@ void message_index::unlink_bridges() {
   });
 }
 
-removed message_index::remove_before(stream_seq sequence) {
+removed message_index::remove_before(stream_seq sequence, const segment_rest& rest) {
   if (sequence <= marks.live) return {};
   const removed before{messages_, bytes_};
   if (!unsettled_) settled_before_ = marks.live;
@@ -318,9 +366,16 @@ removed message_index::remove_before(stream_seq sequence) {
       in.live_record_bytes = 0;
       continue;
     }
+    if (in.is_paged()) {
+      invariant(&in == rest.in);
+      messages_ -= std::exchange(in.messages, rest.messages) - rest.messages;
+      bytes_ -= std::exchange(in.bytes, rest.bytes) - rest.bytes;
+      in.live_record_bytes = rest.live_record_bytes;
+      continue;
+    }
     for (size_t slot = in.index.find_from(marks.live);
          slot < in.index.slots() && in.index.sequence(slot) < sequence; ++slot)
-      if (in.index.live(slot)) take_off({&in, slot});
+      if (in.index.live(slot)) take_off(spot{&in, slot}.record());
   }
   marks.next = std::max(marks.next, sequence);
   marks.live = messages_ == 0 ? marks.next : next_live(sequence);
@@ -354,7 +409,7 @@ bool message_index::settle(size_t at_most) {
       return false;
     }
     ++steps;
-    if (e.first >= marks.live) return true;
+    if (e.messages == 0 || e.first >= marks.live) return true;
     settle_entry(subject, e, at_most - used);
     more = e.messages > 0 && e.first < marks.live;
     changed.emplace_back(subject, e);
@@ -362,27 +417,96 @@ bool message_index::settle(size_t at_most) {
     return !more;
   });
   for (const auto& [subject, e] : changed)
-    if (e.messages > 0) subjects_.put(subject, e);
-    else subjects_.erase(subject);
+    update(subject, e);
   if (more) return true;
   settled_to_.clear();
-  settled_before_ = settling_before_;
+  settled_before_ = std::max(settled_before_, settling_before_);
   settled_.shrink_to_fit();
   unsettled_ = std::exchange(unsettled_again_, false);
   drop_ghosts();
   return unsettled_;
 }
 
+void message_index::set_settled_before(stream_seq sequence) {
+  settled_before_ = sequence;
+  if (sequence >= marks.live) {
+    unsettled_ = unsettled_again_ = false;
+    settled_to_.clear();
+  }
+  drop_ghosts();
+}
+
 void message_index::drop_ghosts() {
-  while (!unsettled_ && segments.size() > 1 && !segments[0]->file
-         && segments[1]->index.first() <= marks.live)
-    segments.pop_front();
+  for (;
+       segments.size() > 1 && !segments[0]->file && segments[1]->index.first() <= settled_before();
+       segments.pop_front())
+    if (segments[0]->keeps_index_file) unused_indexes.push_back(segments[0]->number);
+}
+
+// Paging.
+
+std::deque<std::shared_ptr<segment>>::const_iterator message_index::first_resident() const {
+  return std::ranges::partition_point(segments, [](const auto& in) { return in->is_paged(); });
+}
+
+void message_index::page_next(std::shared_ptr<const index_file> pages) {
+  const auto at = first_resident();
+  segment& in = **at;
+  in.gaps = in.messages == pages->stored().messages()
+                ? pages->head().stored
+                : gaps_of(in.index, in.index.slots(), [&](size_t s) { return in.index.live(s); });
+  in.pages = std::move(pages);
+  resident_from_ = at[1]->index.first();
+  chained_.push_back(*at);
+  unchained_to_.clear();
+}
+
+void message_index::unchain_entry(entry& e, size_t at_most) const {
+  for (; e.messages > 0 && e.first < resident_from_ && at_most > 0; --at_most) {
+    const stream_seq moved = e.first;
+    if (e.paged++ == 0) e.paged_first = moved;
+    drop_first(e);
+    if (e.messages == 0) e.last = moved;
+  }
+}
+
+void message_index::unchain(std::string_view subject) const {
+  auto e = is_unchaining() ? subjects_.find(subject) : std::nullopt;
+  if (!e || e->messages == 0 || e->first >= resident_from_) return;
+  unchain_entry(*e, ~size_t{0});
+  subjects_.put(subject, *e);
+}
+
+void message_index::unchain(size_t at_most) const {
+  constexpr size_t links_per_step = 8;
+  if (!is_unchaining()) return;
+  std::vector<std::pair<std::string, entry>> changed;
+  size_t used = 0;
+  bool more = false;
+  const uint64_t began = steps;
+  subjects_.visit(std::string{unchained_to_}, [&](std::string_view subject, entry e) {
+    if (used++ < std::max<size_t>(at_most, 1) && e.messages > 0 && e.first < resident_from_) {
+      const uint32_t before = e.messages;
+      unchain_entry(e, links_per_step * std::clamp<size_t>(at_most, 1, UINT32_MAX));
+      used += (before - e.messages) / links_per_step;
+      changed.emplace_back(subject, e);
+    }
+    more = used > std::max<size_t>(at_most, 1) || (e.messages > 0 && e.first < resident_from_);
+    if (more) unchained_to_ = subject;
+    return !more;
+  });
+  steps = began + used;
+  for (const auto& [subject, e] : changed)
+    subjects_.put(subject, e);
+  if (more) return;
+  for (const auto& in : std::exchange(chained_, {}))
+    in->index = segment_index{in->index.first()};
 }
 
 void message_index::mark_removed(sequence_range range) {
   visit_slots(range, [&](segment& in, size_t slot) {
     if (!in.index.live(slot)) return;
-    take_off({&in, slot});
+    take_off(spot{&in, slot}.record());
     in.index.remove(slot, false);
   });
 }

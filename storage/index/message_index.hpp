@@ -8,6 +8,10 @@
 // Each walk along a chain unlinks the bridges that it crosses, and each new bridge pays for some
 // steps of a walk along all chains. So their number stays a fraction of the messages and subjects.
 //
+// The oldest segments may be paged. An entry only counts its messages there, and its chain begins
+// behind them. Paging takes effect at once; then each subject is *unchained* from the new paged
+// segments, whose slots stay until that is done. paged_upkeep does what needs their pages.
+//
 // Pure: no file is read here. Owned by its store.
 #pragma once
 
@@ -20,6 +24,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/index/subject_table.hpp"
@@ -34,6 +39,18 @@ enum class medium : uint8_t { disk, memory };
 struct removed {
   uint64_t messages = 0;
   uint64_t bytes = 0;
+};
+
+/// What the index cannot know of a message that is to be removed.
+struct removal_facts {
+  record_spot record;
+  stream_seq last_paged{}; // the subject's last message afterwards, if that changes to a paged one
+};
+
+/// The totals that a paged segment has once the stream begins within it.
+struct segment_rest {
+  segment* in = nullptr; // null: no such segment
+  uint64_t messages = 0, bytes = 0, live_record_bytes = 0;
 };
 
 /// Hears of the messages that were removed from the front without a look at their subjects. It must
@@ -80,11 +97,17 @@ public:
     segment* in = nullptr;
     size_t slot = 0;
     explicit operator bool() const { return in != nullptr; }
+    record_spot record() const {
+      return {in, in->index.offset(slot), in->index.size(slot), in->index.has_headers(slot)};
+    }
   };
   /// Returns the last segment that does not begin behind the sequence, or else the first.
   std::deque<std::shared_ptr<segment>>::const_iterator segment_from(stream_seq sequence) const;
-  /// Nothing if there is no such message.
+  /// Returns where the segment behind that one begins; marks.next for the last.
+  stream_seq segment_end(stream_seq sequence) const;
+  /// Nothing unless a resident segment has such a message.
   spot find(stream_seq sequence) const;
+  bool contains(stream_seq sequence) const;
   /// The first message at or after a sequence; marks.next if there is none.
   stream_seq next_live(stream_seq from) const;
   /// Returns the first sequence from `from` on without a message, or `end` if that is earlier.
@@ -106,25 +129,49 @@ public:
   /// Returns how often find_last() has given a subject an earlier `last` so far.
   uint64_t cut_chains() const { return cut_chains_; }
 
-  /// Settles that subject first, so only the first call after a large removal is slow. Not during a
-  /// visit.
+  /// Settles that subject's chain first, so only the first call after a large removal is slow. Not
+  /// during a visit.
   std::optional<entry> subject(std::string_view subject) const;
-  /// Of a message that is there, without a read. O(subjects + messages of its subject).
+  /// Of a resident message, without a read. O(subjects + messages of its subject).
   std::string subject_of(stream_seq sequence) const;
   /// The `last` of a normalized entry is exact after this. May be called during a visit.
   void find_last(std::string_view subject, entry& e) const;
   /// What an entry says once messages that are gone have been taken off; false if none are left.
   bool normalize(entry& e) const;
+  /// Stores an entry, or drops it if it counts nothing.
+  void update(std::string_view subject, const entry& e) const;
 
   /// The message must be there, with that subject.
-  removed remove(stream_seq sequence, std::string_view subject);
+  removed remove(stream_seq sequence, std::string_view subject, const removal_facts& facts);
   /// O(removed segments + messages of one segment).
-  removed remove_before(stream_seq sequence);
-  /// True if there is more to do.
+  removed remove_before(stream_seq sequence, const segment_rest& rest);
+  /// Settles the chains, after the paged messages. True if there is more to do.
   bool settle(size_t at_most);
   bool is_unsettled() const { return unsettled_; }
   /// No entry counts a message before it.
   stream_seq settled_before() const { return unsettled_ ? settled_before_ : marks.live; }
+  void set_settled_before(stream_seq sequence);
+
+  // Paging.
+
+  /// The messages before it are in paged segments.
+  stream_seq resident_from() const { return resident_from_; }
+  bool has_paged_segments() const { return !segments.empty() && segments.front()->is_paged(); }
+  std::deque<std::shared_ptr<segment>>::const_iterator first_resident() const;
+  /// Pages the first resident segment, which is not the last one. O(its slots).
+  void page_next(std::shared_ptr<const index_file> pages);
+  /// Returns whether chains may still lead through paged segments. No search may follow those.
+  bool is_unchaining() const { return !chained_.empty(); }
+  /// Takes about so many steps of that work.
+  void unchain(size_t at_most) const;
+  /// Does all of it for one subject. Not during a visit.
+  void unchain(std::string_view subject) const;
+  /// Takes a message off a paged segment and the totals, but not off its subject.
+  void take_off_paged(stream_seq sequence, const record_spot& record);
+  /// Paging waits for a while as long as somebody else has a copy of this.
+  const std::shared_ptr<const void> paging_hold = std::make_shared<char>();
+  /// The numbers of the segments that were dropped with `keeps_index_file`.
+  std::vector<uint64_t> unused_indexes;
 
   /// visit(segment, slot) for all slots in a range, also dead ones.
   template <class F>
@@ -137,14 +184,14 @@ public:
         visit(**in, slot);
     }
   }
-  /// Lets go of segments at the front whose file is removed.
+  /// Lets go of segments at the front whose file is removed, and that are settled.
   void drop_ghosts();
 
   /// What a record counts.
   uint64_t accounted(size_t record_size, bool has_headers) const {
     return accounted({1, record_size, has_headers ? 1U : 0U});
   }
-  uint64_t accounted(const spot& at) const;
+  uint64_t accounted(const record_spot& record) const;
 
 private:
   friend class index_builder;
@@ -159,7 +206,10 @@ private:
   void mark_removed(sequence_range range);
   void find_first();
   spot slot_of(stream_seq sequence) const;
-  void take_off(const spot& at);
+  void take_off(const record_spot& record);
+  void remove_resident(const spot& at, stream_seq sequence, std::optional<entry>& e);
+  /// Moves up to `at_most` messages from the entry's chain to its paged ones.
+  void unchain_entry(entry& e, size_t at_most) const;
   /// The last message of its subject leads nowhere from now on.
   void end_chain(stream_seq last) const;
   void drop_first(entry& e) const;
@@ -178,9 +228,28 @@ private:
   stream_seq settled_before_{}, settling_before_{};
   mutable std::vector<stream_seq> settled_; // scratch
   mutable uint64_t unlinked_bridges_ = 0, cut_chains_ = 0;
+  stream_seq resident_from_{};
+  mutable std::vector<std::shared_ptr<segment>> chained_; // paged, and with slots
+  mutable std::string unchained_to_;                      // the subject at which unchain() goes on
   size_t new_bridges_ = 0;
   std::string unlinked_to_;  // the subject at which unlink_bridges() has paused
   stream_seq unlinked_at_{}; // and the message
 };
+
+/// Returns the set of the first `slots` slots for which `is_message(slot)` holds.
+template <class F>
+std::shared_ptr<const gap_set> gaps_of(const segment_index& index, size_t slots, F&& is_message) {
+  const auto gaps = std::make_shared<gap_set>(index.first());
+  sequence_range run;
+  for (size_t slot = 0; slot < slots; ++slot) {
+    if (!is_message(slot)) continue;
+    const stream_seq sequence = index.sequence(slot);
+    if (sequence != end_of(run)) gaps->append(std::exchange(run, {sequence, 0}));
+    ++run.count;
+  }
+  gaps->append(run);
+  gaps->seal();
+  return gaps;
+}
 
 } // namespace troupe::storage

@@ -88,14 +88,16 @@ size_t common_bytes(std::string_view a, std::string_view b) {
 
 [[gnu::flatten]] void subject_table::appender::add(const entry& e) {
   if (!std::exchange(is_named_, false)) return;
-  const auto end = [this] { return leaf_->used + item_bytes(shared_, subject_.size() - shared_); };
+  const auto end = [this] {
+    return leaf_->used + text_bytes(shared_, subject_.size() - shared_) + narrow_bytes;
+  };
   if (end() > leaf_bytes && leaf_->used > 0) begin_leaf();
   const size_t used = end();
   if (used > leaf_->capacity) resize(*leaf_, used);
   const size_t shared = std::exchange(shared_, subject_.size());
   char* const at = leaf_->data + std::exchange(leaf_->used, static_cast<uint32_t>(used));
   ++table_.size_;
-  table_.store(put_item(at, shared, subject_.substr(shared)), e);
+  table_.store({put_item(at, shared, subject_.substr(shared)), narrow_bytes}, e);
 }
 
 subject_table::subject_table() { clear(); }
@@ -134,7 +136,7 @@ subject_table::item subject_table::read_item(const leaf& l, size_t at) {
   const size_t rest = read_length(from);
   found.rest = {from, rest};
   found.state = l.data + (from - l.data) + rest;
-  found.end = static_cast<size_t>(found.state - l.data) + state_bytes;
+  found.end = static_cast<size_t>(found.state - l.data) + l.state_bytes;
   return found;
 }
 
@@ -157,24 +159,44 @@ void subject_table::resize(leaf& l, size_t bytes) {
     if (moved == nullptr) throw std::bad_alloc{};
     l.data = static_cast<char*>(moved);
   }
-  l.capacity = static_cast<uint32_t>(capacity);
+  l.capacity = capacity & 0xffffff;
 }
 
-subject_table::entry subject_table::load(const char* state) const {
+void subject_table::widen(leaf& l) {
+  std::string bytes;
+  for (size_t at = 0, end = 0; at < l.used; at = end) {
+    end = read_item(l, at).end;
+    bytes.append(l.data + at, end - at).append(wide_bytes - narrow_bytes, '\0');
+  }
+  resize(l, bytes.size());
+  l.used = static_cast<uint32_t>(bytes.copy(l.data, bytes.size()));
+  l.state_bytes = wide_bytes;
+  ++version_;
+}
+
+subject_table::entry subject_table::load(state_place state) const {
   uint32_t messages;
-  uint64_t first = 0, last = 0;
-  std::memcpy(&messages, state, 4);
-  std::memcpy(&first, state + 4, 6);
-  std::memcpy(&last, state + 10, 6);
-  return {messages, origin_ + first, origin_ + last};
+  uint64_t first = 0, last = 0, paged = 0, paged_first = 0;
+  std::memcpy(&messages, state.at, 4);
+  std::memcpy(&first, state.at + 4, 6);
+  std::memcpy(&last, state.at + 10, 6);
+  if (state.bytes == narrow_bytes) return {messages, origin_ + first, origin_ + last};
+  std::memcpy(&paged, state.at + 16, 6);
+  std::memcpy(&paged_first, state.at + 22, 6);
+  return {messages, messages > 0 ? origin_ + first : stream_seq{}, origin_ + last, paged,
+          paged > 0 ? origin_ + paged_first : stream_seq{}};
 }
 
-void subject_table::store(char* state, const entry& e) const {
+void subject_table::store(state_place state, const entry& e) const {
   const uint64_t first = e.first - origin_;
   const uint64_t last = e.last - origin_;
-  std::memcpy(state, &e.messages, 4);
-  std::memcpy(state + 4, &first, 6);
-  std::memcpy(state + 10, &last, 6);
+  std::memcpy(state.at, &e.messages, 4);
+  std::memcpy(state.at + 4, &first, 6);
+  std::memcpy(state.at + 10, &last, 6);
+  if (state.bytes == narrow_bytes) return;
+  const uint64_t paged_first = e.paged_first - origin_;
+  std::memcpy(state.at + 16, &e.paged, 6);
+  std::memcpy(state.at + 22, &paged_first, 6);
 }
 
 subject_table::spot subject_table::locate(std::string_view subject) const {
@@ -209,12 +231,13 @@ subject_table::spot subject_table::locate(std::string_view subject) const {
   return s;
 }
 
-char* subject_table::find_state(std::string_view subject, spot& s) const {
+subject_table::state_place subject_table::find_state(std::string_view subject, spot& s) const {
   recent& known = recent_[place_of(subject)];
   if (known.version == version_ && known.subject == subject) return known.state;
   s = locate(subject);
-  if (!s.found) return nullptr;
-  char* const state = read_item(levels_[s.level].leaves[s.leaf], s.at).state;
+  if (!s.found) return {};
+  const leaf& in = levels_[s.level].leaves[s.leaf];
+  const state_place state{read_item(in, s.at).state, in.state_bytes};
   if (subject.size() < 64) {
     known.subject = subject;
     known.state = state;
@@ -225,29 +248,34 @@ char* subject_table::find_state(std::string_view subject, spot& s) const {
 
 std::optional<subject_table::entry> subject_table::find(std::string_view subject) const {
   spot s;
-  const char* const state = find_state(subject, s);
-  return state == nullptr ? std::nullopt : std::optional{load(state)};
+  const state_place state = find_state(subject, s);
+  return state.at == nullptr ? std::nullopt : std::optional{load(state)};
 }
 
 void subject_table::put(std::string_view subject, const entry& e) {
   spot s;
-  if (char* const state = find_state(subject, s)) store(state, e);
+  state_place state = find_state(subject, s);
+  if (e.paged > 0 && state.bytes != wide_bytes) {
+    if (leaf& in = leaf_at(locate(subject)); in.state_bytes != wide_bytes) widen(in);
+    state = find_state(subject, s);
+  }
+  if (state.at != nullptr) store(state, e);
   else insert_at(s, subject, e);
 }
 
 std::optional<subject_table::entry> subject_table::insert(std::string_view subject,
                                                           const entry& e) {
   spot s;
-  if (const char* const state = find_state(subject, s)) return load(state);
+  if (const state_place state = find_state(subject, s); state.at != nullptr) return load(state);
   insert_at(s, subject, e);
   return std::nullopt;
 }
 
 void subject_table::insert_at(const spot& s, std::string_view subject, const entry& e) {
-  if (size_ == 0) origin_ = e.first;
+  if (size_ == 0) origin_ = e.paged > 0 ? e.paged_first : e.first;
   leaf& in = leaf_at(s);
   const std::string_view rest = subject.substr(s.shared);
-  const size_t needed = item_bytes(s.shared, rest.size());
+  const size_t needed = text_bytes(s.shared, rest.size()) + in.state_bytes;
   size_t old_head = 0, new_head = 0; // what stands before the next one's state, without kept bytes
   item next;
   size_t cut = 0;
@@ -263,7 +291,7 @@ void subject_table::insert_at(const spot& s, std::string_view subject, const ent
   if (used > in.capacity) resize(in, used);
   char* const at = in.data + s.at;
   std::memmove(at + needed + new_head, at + old_head, in.used - s.at - old_head);
-  store(put_item(at, s.shared, rest), e);
+  store({put_item(at, s.shared, rest), in.state_bytes}, e);
   if (new_head > 0) put_length(put_length(at + needed, s.next_shared), next_rest);
   in.used = static_cast<uint32_t>(used);
   ++size_;
@@ -284,8 +312,8 @@ void subject_table::erase(std::string_view subject) {
     const size_t shared = std::min(gone.shared, next.shared);
     std::string rest{gone.rest.substr(0, next.shared - shared)};
     rest.append(next.rest);
-    const size_t head = item_bytes(shared, rest.size()) - state_bytes;
-    const size_t state = next.end - state_bytes; // moves to at + head, never to the right
+    const size_t head = text_bytes(shared, rest.size());
+    const size_t state = next.end - in.state_bytes; // moves to at + head, never to the right
     std::memmove(in.data + s.at + head, in.data + state, in.used - state);
     put_item(in.data + s.at, shared, rest);
     in.used = static_cast<uint32_t>(s.at + head + in.used - state);
@@ -332,8 +360,9 @@ void subject_table::split(size_t at_level, size_t at_leaf) {
   if (at >= left.used) return; // one subject that is longer than a leaf
 
   leaf right;
-  const size_t tail = left.used - here.end + state_bytes; // from the state of the first one on
-  const size_t head = item_bytes(0, first.size()) - state_bytes;
+  const size_t tail = left.used - here.end + left.state_bytes; // from the state of the first one on
+  const size_t head = text_bytes(0, first.size());
+  right.state_bytes = left.state_bytes;
   resize(right, head + tail);
   std::memcpy(put_item(right.data, 0, first), here.state, tail);
   right.used = static_cast<uint32_t>(head + tail);

@@ -4,6 +4,8 @@
 // with the one before, followed by 16 bytes of state. Above them are two levels of separators. That
 // takes 31 to 58 bytes per subject, a third of a tree with pointers, and subjects come in order.
 //
+// A leaf grows by 12 bytes for each subject when one of them first has messages in paged segments.
+//
 // Pure. Owned by its store.
 #pragma once
 
@@ -28,9 +30,14 @@ class subject_table {
 
 public:
   struct entry {
-    uint32_t messages = 0;
-    stream_seq first{};
-    stream_seq last{};
+    uint32_t messages = 0; // in its chain
+    stream_seq first{};    // of those; 0 if it has only paged ones
+    stream_seq last{};     // of all
+    uint64_t paged = 0;    // the messages before its chain
+    /// None of those is before it. From here on, each of its sequences that is no gap is counted.
+    stream_seq paged_first{};
+
+    uint64_t total() const { return messages + paged; }
   };
 
   subject_table();
@@ -42,13 +49,14 @@ public:
   std::optional<entry> find(std::string_view subject) const;
   /// Sequences of all entries lie within 2^48 of each other.
   void put(std::string_view subject, const entry& e);
-  /// Puts it only if the subject is new; otherwise returns what is there.
+  /// Puts an entry without paged messages only if the subject is new; otherwise returns what is
+  /// there.
   std::optional<entry> insert(std::string_view subject, const entry& e);
   void erase(std::string_view subject);
   void clear();
 
   /// visit(subject, entry) -> bool for the subjects from `from` on, in the order of their bytes;
-  /// false ends it. No subject may come or go meanwhile.
+  /// false ends it. No subject may come or go meanwhile, or get its first paged messages.
   template <class F>
   void visit(std::string_view from, F&& visit) const;
 
@@ -76,13 +84,14 @@ public:
 
 private:
   static constexpr size_t leaf_bytes = 1024;
-  static constexpr size_t state_bytes = 16;
+  static constexpr size_t narrow_bytes = 16, wide_bytes = 28; // of a state
   static constexpr size_t level_leaves = 1024;
 
   struct leaf {
     char* data = nullptr;
     uint32_t used = 0;
-    uint32_t capacity = 0;
+    uint32_t capacity : 24 = 0;
+    uint32_t state_bytes : 8 = narrow_bytes;
   };
   struct level {
     std::vector<std::string> heads; // at or before the first subject of each leaf
@@ -103,10 +112,14 @@ private:
     size_t next_shared = 0; // and with the one that stands at `at`
     bool found = false;
   };
+  struct state_place {
+    char* at = nullptr;
+    size_t bytes = 0;
+  };
   /// A subject that was looked up lately, while no subject has come or gone.
   struct recent {
     std::string subject;
-    char* state = nullptr;
+    state_place state;
     uint64_t version = 0;
   };
 
@@ -114,19 +127,21 @@ private:
   static char* put_length(char* to, size_t n);
   static item read_item(const leaf& l, size_t at);
   static char* put_item(char* to, size_t shared, std::string_view rest);
-  static size_t item_bytes(size_t shared, size_t rest) {
-    return length_bytes(shared) + length_bytes(rest) + rest + state_bytes;
+  /// Without its state.
+  static size_t text_bytes(size_t shared, size_t rest) {
+    return length_bytes(shared) + length_bytes(rest) + rest;
   }
   static void resize(leaf& l, size_t bytes);
 
   leaf& leaf_at(const spot& s) { return levels_[s.level].leaves[s.leaf]; }
   spot locate(std::string_view subject) const;
-  char* find_state(std::string_view subject, spot& s) const;
+  state_place find_state(std::string_view subject, spot& s) const;
   void insert_at(const spot& s, std::string_view subject, const entry& e);
   void split(size_t level, size_t leaf);
   void drop_leaf(size_t level, size_t leaf);
-  entry load(const char* state) const;
-  void store(char* state, const entry& e) const;
+  void widen(leaf& l);
+  entry load(state_place state) const;
+  void store(state_place state, const entry& e) const;
 
   std::vector<std::string> firsts_; // head of each level
   std::vector<level> levels_;
@@ -149,7 +164,8 @@ void subject_table::visit(std::string_view from, F&& visit) const {
         const item here = read_item(in, at);
         subject.resize(here.shared);
         subject.append(here.rest);
-        if (at >= skipped && !visit(std::string_view{subject}, load(here.state))) return;
+        if (at >= skipped && !visit(std::string_view{subject}, load({here.state, in.state_bytes})))
+          return;
         at = here.end;
       }
     }

@@ -68,7 +68,8 @@ bool subject_walk::advance(const message_index& index, const subject_filters& fi
     ++index.steps;
     stream_seq at = std::exchange(visited_, {});
     if (at == stream_seq{}) ++allowance_;
-    if (at >= e.first && subject == subject_ && index.is_counted(at)) at = index.next_counted(at);
+    if (e.messages > 0 && at >= e.first && subject == subject_ && index.is_counted(at))
+      at = index.next_counted(at);
     else if (filters.matches(subject, index.steps) && begin(subject, e)) at = e.first;
     else return true;
     for (; at != stream_seq{} && message(at); at = index.next_counted(at))

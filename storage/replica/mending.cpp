@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "storage/index/index_file.hpp"
 #include "storage/segment/segment_image.hpp"
 #include "storage/segment/segment_walk.hpp"
 
@@ -52,9 +53,18 @@ std::vector<sequence_range> ranges_within(const std::vector<sequence_range>& joi
 }
 
 std::optional<stream_seq> first_record_of(const segment& in) {
+  if (in.is_paged()) return in.pages->stored().next_message({});
   for (size_t slot = 0; slot < in.index.slots(); ++slot)
     if (in.index.size(slot) > 0) return in.index.sequence(slot);
   return std::nullopt;
+}
+
+uint64_t records_from(const segment& in, stream_seq from) {
+  if (in.is_paged()) return in.pages->stored().messages_between(from, format::max_sequence);
+  uint64_t records = 0;
+  for (size_t slot = in.index.find_from(from); slot < in.index.slots(); ++slot)
+    records += in.index.size(slot) > 0 ? 1 : 0;
+  return records;
 }
 
 class flaw_search {
@@ -83,8 +93,7 @@ public:
       next = has_neighbour ? segments[i + 1]->index.first() : report_.ends[i];
       if (!in.is_damaged && std::max(report_.ends[i], live_) >= next) continue;
       add({in.number, in.last_number, true, first, next});
-      for (size_t slot = in.index.find_from(live_); slot < in.index.slots(); ++slot)
-        flaws_.back().intact += in.index.size(slot) > 0 ? 1 : 0;
+      flaws_.back().intact = records_from(in, live_);
       if (i + 1 == count)
         end_stream(next == reached_.last + 1 ? reached_.last_time : store_.totals().last_time);
     }

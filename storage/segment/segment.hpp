@@ -1,4 +1,7 @@
 // One segment of a stream, as its store knows it.
+//
+// A *resident* segment has a slot in memory for each message. A *paged* one has only its totals and
+// its gaps there, and the rest in the pages of its index file.
 #pragma once
 
 #include <algorithm>
@@ -8,10 +11,13 @@
 #include <utility>
 
 #include "storage/files/shared_file.hpp"
+#include "storage/index/gap_set.hpp"
 #include "storage/segment/segment_format.hpp"
 #include "storage/segment/segment_index.hpp"
 
 namespace troupe::storage {
+
+class index_file;
 
 struct segment {
   segment(const format::segment_header& header, std::string path)
@@ -26,6 +32,7 @@ struct segment {
   void set_stored(uint64_t size) {
     end = written = durable = file->end = file->durable = file->allocated = size;
   }
+  bool is_paged() const { return gaps != nullptr; }
   bool has_encrypted_records() const { return is_encrypted && !is_compressed; }
   /// Another thread may read its file as a whole.
   bool is_settled() const { return file && durable >= end && !is_damaged; }
@@ -39,7 +46,12 @@ struct segment {
   uint64_t salt = 0;
   std::shared_ptr<shared_file> file; // null once it is removed; its slots may still lead on
   std::string temporary_path;        // of a copy, until it is known to have its name
+  /// A paged segment has slots only until no chain leads through them, and nothing else uses them.
   segment_index index;
+  /// Of a paged segment. Others may share the set, so the index copies it before a change.
+  std::shared_ptr<const gap_set> gaps;
+  std::shared_ptr<const index_file> pages;
+  std::shared_ptr<const index_file> new_pages; // that a compaction has written, until they are used
 
   uint64_t end = 0;     // of what is staged
   uint64_t written = 0; // up to here the file may be read
@@ -51,10 +63,19 @@ struct segment {
   uint64_t live_record_bytes = 0; // of its messages, as they are stored
   int64_t last_time = 0;
 
-  size_t erasures = 0;     // how often bytes in it were overwritten
-  bool is_damaged = false; // cannot be copied
-  bool has_summary = false;
+  size_t erasures = 0;           // how often bytes in it were overwritten
+  bool is_damaged = false;       // cannot be copied
+  bool has_summary = false;      // its index file is written
+  bool keeps_index_file = false; // after the segment's own file, until it is settled
   bool is_encrypted, is_compressed, is_copy;
+};
+
+/// Where the record of a message stands.
+struct record_spot {
+  segment* in = nullptr;
+  uint64_t offset = 0;
+  size_t size = 0;
+  bool has_headers = false;
 };
 
 /// Where a stream begins and ends; each frame carries it.

@@ -2,13 +2,14 @@
 
 #include <utility>
 
+#include "storage/index/index_file.hpp"
 #include "storage/segment/segment_walk.hpp"
 
 namespace troupe::storage {
 
 segment_check::segment_check(stream_files files, std::shared_ptr<const segment> in)
-    : files_(std::move(files)), in_(std::move(in)), number_(in_->number), durable_(in_->durable),
-      erasures_(in_->erasures) {}
+    : files_(std::move(files)), in_(std::move(in)), pages_(in_->pages), number_(in_->number),
+      durable_(in_->durable), erasures_(in_->erasures) {}
 
 result<bool> segment_check::is_intact() const {
   auto file = find_segment(files_, number_);
@@ -28,6 +29,7 @@ void segment_check::run() {
   has_verdict_ =
       found || (found.error().code != errc::unavailable && found.error().code != errc::unsupported);
   is_damaged_ = has_verdict_ && !(found && *found);
+  if (pages_ && has_verdict_ && !is_damaged_) pages_->check(files_);
 }
 
 } // namespace troupe::storage

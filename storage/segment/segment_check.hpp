@@ -1,4 +1,4 @@
-// Reads one segment of an open store and checks all its sums, for the scrubber.
+// Reads one segment of an open store and checks all its sums and its index file, for the scrubber.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +29,7 @@ private:
 
   stream_files files_;
   std::shared_ptr<const segment> in_;
+  std::shared_ptr<const index_file> pages_;
   uint64_t number_, durable_;
   size_t erasures_;
   bool has_verdict_ = false, is_damaged_ = false;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "storage/compaction.hpp"
+#include "storage/index/index_file.hpp"
 #include "storage/segment/segment_image.hpp"
 #include "storage/segment/segment_walk.hpp"
 
@@ -26,6 +27,8 @@ size_t end_of_run(const message_index& index, size_t begin, const copy_options& 
   for (; next + 1 < segments.size(); ++next) {
     const segment& in = *segments[next];
     if (!in.is_settled() || !segments[begin]->index.reaches(segments[next + 1]->index.first()))
+      break;
+    if (in.is_paged() != segments[begin]->is_paged() || (in.is_paged() && in.index.slots() > 0))
       break;
     used += in.end;
     freed += in.wasted();
@@ -71,6 +74,12 @@ public:
     add_removals(format::record_kind::erasure, erased_);
     if (auto done = image_->write(*files_.system, new_path(), end_); !done) return done;
     header_ = image_->header;
+    image_.reset();
+    if (sources_.front().gaps) {
+      auto built = index_file::build(files_, {new_path(), header_, true, header_.complete_bytes});
+      if (!built) return built.error();
+      pages_ = std::move(*built);
+    }
     is_written_ = true;
     return {};
   }
@@ -102,6 +111,7 @@ private:
     stream_seq sequence{};
     uint32_t offset = 0; // in the old file, later in the copy
     uint32_t size = 0;   // in the copy
+    bool has_headers = false;
   };
   struct source {
     std::shared_ptr<segment> in; // for the store's thread
@@ -110,12 +120,15 @@ private:
     std::vector<item> live;
     bool is_damaged = false;
     std::vector<segment_damage> damage{};
+    std::shared_ptr<const gap_set> gaps{}; // of a paged one: copy() makes `live` from them
   };
 
   std::string new_path() const { return files_.segment_path(header_.number) + ".tmp"; }
 
   void add_source(const std::shared_ptr<segment>& in, stream_seq live) {
     source& from = sources_.emplace_back(source{in, in->number, in->erasures, {}, false});
+    from.gaps = in->gaps;
+    if (from.gaps) return;
     from.live.reserve(in->messages);
     const segment_index& index = in->index;
     for (size_t slot = index.find_from(live); slot < index.slots(); ++slot)
@@ -130,25 +143,43 @@ private:
     if (!bytes) return bytes.error();
     if (from.number == header_.number) image_->header.last_time = file->header.last_time;
     const data_key* const key = file->has_encrypted_records() ? files_.key.get() : nullptr;
+    for (auto at = from.gaps ? from.gaps->next_message(live_) : std::nullopt; at;
+         at = from.gaps->next_message(*at + 1))
+      from.live.push_back({*at});
     auto next = from.live.begin();
     for (segment_walk walk{*bytes, file->header}; walk.next();) {
       if (walk.what == segment_walk::item::frame_end) continue;
-      if (walk.what == segment_walk::item::damage)
-        from.damage.push_back({walk.offset, walk.end() - walk.offset, {}, {}});
-      if (!from.damage.empty()) continue;
-      if (next == from.live.end() || next->offset != walk.offset) add_other(walk);
+      if (walk.what == segment_walk::item::damage) return note_damage(from, *file);
+      if (next == from.live.end() || !is_record_of(*next, walk, from.gaps != nullptr))
+        add_other(walk);
       else if (format::open_message(walk.record, &(*bytes)[walk.offset], key))
         add_message(walk.record.message, *next++);
       else if (walk.record.kind == format::record_kind::skip) ++next; // erased: install() refuses
     }
-    if (!from.damage.empty())
-      return error{errc::malformed,
-                   file->path + ": damaged at " + std::to_string(from.damage.front().offset)};
     if (next == from.live.end()) return {};
     return error{errc::malformed, file->path + ": messages are missing"};
   }
 
+  static bool is_record_of(const item& message, const segment_walk& walk, bool is_paged) {
+    using format::record_kind;
+    if (!is_paged) return message.offset == walk.offset;
+    const format::record& record = walk.record;
+    return record.message.sequence == message.sequence
+           && (record.kind == record_kind::message || record.kind == record_kind::encrypted
+               || record.kind == record_kind::skip);
+  }
+
+  /// Only a scan tells which sequences the damage has cost.
+  result<void> note_damage(source& from, const segment_file& file) const {
+    auto summary = scan_stored_segment(files_, file);
+    if (!summary) return summary.error();
+    from.damage = std::move(summary->damage);
+    const uint64_t offset = from.damage.empty() ? 0 : from.damage.front().offset;
+    return error{errc::malformed, file.path + ": damaged at " + std::to_string(offset)};
+  }
+
   void add_message(const message_view& message, item& place) {
+    place.has_headers = !message.headers.empty();
     const segment_image::record_place added = image_->add_message(message);
     place.offset = added.offset;
     place.size = added.size;
@@ -181,12 +212,13 @@ private:
       fresh->messages += from.in->messages;
       fresh->bytes += from.in->bytes;
       fresh->last_time = std::max(fresh->last_time, from.in->last_time);
+      if (pages_) continue;
       auto item = from.live.begin();
       for (size_t slot = 0; slot < old.slots(); ++slot) {
         const stream_seq sequence = old.sequence(slot);
         if (item != from.live.end() && item->sequence == sequence) {
           fresh->index.push(sequence, item->offset, item->size, old.has_headers(slot));
-          fresh->record_bytes += index.accounted({from.in.get(), slot});
+          fresh->record_bytes += index.accounted(message_index::spot{from.in.get(), slot}.record());
           const size_t place = fresh->index.slots() - 1;
           if (!old.live(slot)) fresh->index.remove(place, old.is_bridge(slot));
           else if (sequence >= index.marks.live) fresh->live_record_bytes += item->size;
@@ -198,7 +230,22 @@ private:
       }
     }
     fresh->index.seal();
+    if (pages_) add_pages(index, *fresh);
     return fresh;
+  }
+
+  void add_pages(const message_index& index, segment& fresh) const {
+    const auto gaps = std::make_shared<gap_set>(header_.first);
+    for (const source& from : sources_)
+      for (const item& one : from.live) {
+        fresh.record_bytes += index.accounted(record_spot{&fresh, 0, one.size, one.has_headers});
+        if (!from.in->gaps->has_message(one.sequence)) continue;
+        gaps->append({one.sequence, 1});
+        if (one.sequence >= index.marks.live) fresh.live_record_bytes += one.size;
+      }
+    gaps->seal();
+    fresh.gaps = gaps->messages() == pages_->stored().messages() ? pages_->head().stored : gaps;
+    fresh.pages = pages_;
   }
 
   stream_files files_;
@@ -209,6 +256,7 @@ private:
   std::vector<sequence_range> removed_, erased_;
   format::segment_header header_;
   std::optional<segment_image> image_;
+  index_file_ptr pages_; // of a copy of paged segments
   bool is_written_ = false;
 };
 

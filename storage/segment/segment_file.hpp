@@ -18,14 +18,18 @@
 
 namespace troupe::storage {
 
+class page_cache;
+
 /// Where the files of a stream are, and the key to them.
 struct stream_files {
   file_system* system = nullptr;
   std::string directory;
   data_key_ptr key;
-  std::function<void(sequence_range)> on_lost{}; // these three as in store_options
+  std::function<void(sequence_range)> on_lost{}; // these as in store_options
   stream_seq synced{};
   std::function<void(const error&)> on_read_failure{};
+  std::shared_ptr<page_cache> cache{};
+  std::function<void(const std::string& path)> on_bad_index{};
 
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";

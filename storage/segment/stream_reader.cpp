@@ -48,10 +48,11 @@ void stream_reader::forget_removed() {
 }
 
 result<place> stream_reader::place_of(stream_seq sequence) {
-  const auto at = index_.find(sequence);
-  if (!at) return error{errc::not_found, "no message found"};
-  const uint64_t offset = at.in->index.offset(at.slot);
-  const size_t size = at.in->index.size(at.slot);
+  const auto [at, missing] = pages_.locate(sequence);
+  if (missing) return error{errc::unavailable, "would wait"};
+  if (at.in == nullptr) return error{errc::not_found, "no message found"};
+  const uint64_t offset = at.offset;
+  const size_t size = at.size;
   const data_key_ptr key = at.in->has_encrypted_records() ? files_.key : nullptr;
   if (const auto* near = writer_.recent(*at.in, offset, size))
     return place{near->data, offset - near->offset, size, sequence, key};
@@ -60,11 +61,27 @@ result<place> stream_reader::place_of(stream_seq sequence) {
   return place{*from, offset, size, sequence, key};
 }
 
+std::function<result<place>()>
+stream_reader::place_later(stream_seq sequence, std::shared_ptr<const stream_files> files) {
+  if (sequence >= index_.resident_from() || !index_.contains(sequence))
+    return [where = place_of(sequence)] { return where; };
+  const segment& in = **index_.segment_from(sequence);
+  return [files = std::move(files), from = file_of(in), index = in.pages, sequence,
+          distance = sequence - in.index.first(),
+          is_encrypted = in.has_encrypted_records()]() -> result<place> {
+    const auto page = from ? index->fetch_slots(*files, sequence, **from) : from.error();
+    if (!page) return page.error();
+    const auto slot = std::ranges::lower_bound((*page)->slots, distance, {}, &index_slot::distance);
+    return place{*from, slot->offset, slot->size, sequence, is_encrypted ? files->key : nullptr};
+  };
+}
+
 result<message_view> stream_reader::read(stream_seq sequence) {
-  const auto at = index_.find(sequence);
-  if (!at) return error{errc::not_found, "no message found"};
-  const uint64_t offset = at.in->index.offset(at.slot);
-  const size_t size = at.in->index.size(at.slot);
+  const auto [at, missing] = pages_.locate(sequence);
+  if (missing) return error{errc::unavailable, "would wait"};
+  if (at.in == nullptr) return error{errc::not_found, "no message found"};
+  const uint64_t offset = at.offset;
+  const size_t size = at.size;
   const data_key* const key = at.in->has_encrypted_records() ? files_.key.get() : nullptr;
   if (const auto* near = writer_.recent(*at.in, offset, size))
     return read_message({near->data->data.get() + (offset - near->offset), size}, sequence, key,

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,7 +17,7 @@
 #include <vector>
 
 #include "storage/files/file_system.hpp"
-#include "storage/index/message_index.hpp"
+#include "storage/index/page_reader.hpp"
 #include "storage/message.hpp"
 #include "storage/segment/segment_file.hpp"
 #include "storage/segment/stream_writer.hpp"
@@ -28,14 +29,17 @@ result<std::shared_ptr<file>> open_segment(const stream_files& files, const segm
 
 class stream_reader {
 public:
-  stream_reader(const stream_files& files, const message_index& index, const stream_writer& writer)
-      : files_(files), index_(index), writer_(writer) {}
+  stream_reader(const stream_files& files, page_reader& pages, const stream_writer& writer)
+      : files_(files), index_(pages.index()), pages_(pages), writer_(writer) {}
 
   /// Errors of place::read(); `not_found` only if the index lacks the message. The views live until
   /// the next call.
   result<message_view> read(stream_seq sequence);
   /// The places of one segment share a descriptor.
   result<place> place_of(stream_seq sequence);
+  /// Returns place_of() as work for a thread that may wait for a page. `files` are the reader's.
+  std::function<result<place>()> place_later(stream_seq sequence,
+                                             std::shared_ptr<const stream_files> files);
   /// Closes the files of segments that are gone, so that their space is free.
   void close_removed();
   /// Frees the windows into such segments.
@@ -76,6 +80,7 @@ private:
 
   const stream_files& files_;
   const message_index& index_;
+  page_reader& pages_;
   const stream_writer& writer_;
   std::string buffer_; // for a decrypted record
   window single_;      // the last record that was read alone

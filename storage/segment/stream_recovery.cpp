@@ -4,8 +4,9 @@
 #include <memory>
 #include <utility>
 
+#include "protocol/invariant.hpp"
 #include "storage/index/index_builder.hpp"
-#include "storage/index/index_format.hpp"
+#include "storage/index/paged_builder.hpp"
 #include "storage/segment/segment_summary.hpp"
 #include "storage/segment/segment_tail.hpp"
 #include "storage/segment/segment_walk.hpp"
@@ -16,8 +17,10 @@ namespace {
 class stream_recovery {
 public:
   stream_recovery(const stream_files& files, open_mode mode, message_index& index,
-                  const message_visitor& known)
-      : files_(files), mode_(mode), index_(index), builder_(index), known_(known) {}
+                  const message_visitor& known, page_reader* pages)
+      : files_(files), mode_(mode), index_(index), builder_(index), known_(known) {
+    if (pages != nullptr) paged_.emplace(index, *pages);
+  }
 
   result<recovery_report> run() {
     auto found = repair_tail(files_);
@@ -29,18 +32,26 @@ public:
     for (segment_file& file : found->segments) {
       if (files_.key && mode_ == open_mode::serve && (file.header.cipher == 0 || !file.has_header))
         if (auto done = encrypt_segment(files_, file); !done) return done.error();
-      if (auto done = add_segment(file); !done) return done.error();
+      if (auto done = add_segment(file, &file == &found->segments.back()); !done)
+        return done.error();
     }
     join_ranges(erased_);
-    if (auto done = visit_segments(); !done) return done.error();
     const auto again = [&](size_t position) {
       return summary_of(found->segments[position], *index_.segments[position]);
     };
+    if (auto done = remove_paged({{}, value(live_)}); !done) return done.error();
     if (auto done = builder_.finish(live_, again); !done) return done.error();
+    if (paged_)
+      if (auto done = paged_->add_subjects(); !done) return done.error();
     report_.live = live_;
     report_damage();
+    if (auto done = find_unerased(); !done) return done.error();
+    // After all pages: a bad one may call for another start, and the visitor hears of a message
+    // once.
+    if (auto done = visit_segments(); !done) return done.error();
     if (auto done = erase_again(); !done) return done.error();
-    report_.needs_new_segment |= index_.segments.back()->is_damaged;
+    const segment& last = *index_.segments.back();
+    report_.needs_new_segment |= last.is_damaged || last.is_paged();
     return std::move(report_);
   }
 
@@ -52,7 +63,7 @@ private:
     int64_t newest; // of its messages with headers
   };
 
-  result<void> add_segment(segment_file& file) {
+  result<void> add_segment(segment_file& file, bool is_last) {
     const stream_seq next = index_.marks.next;
     const bool is_in_order = file.has_header && file.header.first >= next;
     if (!is_in_order) {
@@ -66,10 +77,12 @@ private:
 
     const auto in = std::make_shared<segment>(file.header, file.path);
     in->is_damaged = !is_in_order;
-    auto summary = summary_of(file, *in);
+    auto summary = paged_ ? paged_summary_of(file, *in, is_last) : summary_of(file, *in);
     if (!summary) return summary.error();
     in->set_stored(file.is_compressed() ? file.size : summary->end);
     builder_.add(in, *summary);
+    for (const sequence_range& range : summary->removed)
+      if (auto done = remove_paged(range); !done) return done;
     report_.ends.push_back(summary->marks.next);
     report_.has_id_files |= summary->has_id_files;
     live_ = std::max(live_, summary->marks.live);
@@ -104,6 +117,44 @@ private:
     auto bytes = load_segment(files_, file);
     if (!bytes) return bytes.error();
     return scan_segment(*bytes, file, files_.key.get());
+  }
+
+  result<void> remove_paged(sequence_range range) {
+    return paged_ ? paged_->remove(range) : result<void>{};
+  }
+
+  /// Gives the segment its `pages`, unless it is the last one and takes more messages.
+  result<segment_summary> paged_summary_of(const segment_file& file, segment& in, bool is_last) {
+    if (segment_summary head; !is_last && !in.is_damaged) {
+      in.pages = index_file::open(files_, file, head);
+      in.has_summary = in.pages != nullptr;
+      if (in.pages) return head;
+    }
+    auto summary = summary_of(file, in);
+    if (!summary) return summary;
+    const bool is_intact = !in.is_damaged && summary->damage.empty();
+    if (is_last && is_intact) return summary;
+    summary->end = std::min(summary->end, file.size);
+    auto bytes = encode_index(*summary, file, files_.key.get());
+    if (!bytes && in.has_summary) { // a summary with a right sum that makes no sense
+      summary = scan_stored_segment(files_, file);
+      if (!summary) return summary;
+      bytes = encode_index(*summary, file, files_.key.get());
+    }
+    invariant(bytes.has_value());
+    in.has_summary = !in.is_damaged && summary->damage.empty() && write_index(in.number, *bytes);
+    const auto home = in.has_summary ? index_file::home::disk : index_file::home::memory;
+    in.pages = index_file::of_bytes(files_, file, std::move(*bytes), home);
+    return summary;
+  }
+
+  /// Returns false if the disk is full or fails. Without a sync: a torn page is not used.
+  bool write_index(uint64_t number, std::string_view bytes) const {
+    const std::string path = files_.index_path(number);
+    const auto created = files_.system->create(path);
+    if (created && write_part(**created, 0, bytes)) return true;
+    static_cast<void>(remove_file(*files_.system, path));
+    return false;
   }
 
   result<void> visit_segments() {
@@ -166,15 +217,25 @@ private:
 
   /// A crash may have come between a removal and the overwriting of its bytes, or in the middle of
   /// that. Overwritten messages have no bytes in the index.
-  result<void> erase_again() {
-    for (const sequence_range& range : erased_)
+  result<void> find_unerased() {
+    const auto note = [this](stream_seq sequence, const record_spot& record) {
+      if (record.size == 0) return;
+      changed_.push_back(record.in);
+      unerased_.push_back({record.in->number, record.offset, record.size, sequence});
+    };
+    for (const sequence_range& range : erased_) {
       index_.visit_slots(range, [&](segment& in, size_t slot) {
-        const segment_index& index = in.index;
-        if (index.size(slot) == 0) return;
-        in.has_summary = false;
-        unerased_.push_back(
-            {in.number, index.offset(slot), index.size(slot), index.sequence(slot)});
+        note(in.index.sequence(slot), message_index::spot{&in, slot}.record());
       });
+      if (paged_)
+        if (auto done = paged_->visit_records(range, note); !done) return done;
+    }
+    return {};
+  }
+
+  result<void> erase_again() {
+    for (segment* const in : changed_)
+      in->has_summary = false;
     for (const message_bytes& message : unerased_)
       if (auto done = erase(files_, message); !done) return done;
     return {};
@@ -184,6 +245,7 @@ private:
   open_mode mode_;
   message_index& index_;
   index_builder builder_;
+  std::optional<paged_builder> paged_;
   const message_visitor& known_;
   recovery_report report_;
   stream_seq first_{}; // of the first segment
@@ -193,13 +255,15 @@ private:
   std::vector<sequence_range> removed_; // wherever messages may be missing: these are not lost
   std::vector<sequence_range> erased_;
   std::vector<message_bytes> unerased_;
+  std::vector<segment*> changed_; // that have slots for those
 };
 
 } // namespace
 
 result<recovery_report> recover_stream(const stream_files& files, open_mode mode,
-                                       message_index& index, const message_visitor& known) {
-  return stream_recovery{files, mode, index, known}.run();
+                                       message_index& index, const message_visitor& known,
+                                       page_reader* pages) {
+  return stream_recovery{files, mode, index, known, pages}.run();
 }
 
 } // namespace troupe::storage

@@ -20,6 +20,8 @@
 
 namespace troupe::storage {
 
+class page_reader;
+
 /// What open() found on the disk.
 struct recovery_report {
   std::vector<sequence_range> lost; // damaged messages that had been confirmed
@@ -54,8 +56,10 @@ enum class open_mode : uint8_t {
   inspect, // checks every record, and converts nothing
 };
 
-/// Leaves the index without segments if there are none on the disk.
+/// Leaves the index without segments if there are none on the disk. With `pages`, all full segments
+/// are paged, and get their index files; see paged_builder for its failure.
 result<recovery_report> recover_stream(const stream_files& files, open_mode mode,
-                                       message_index& index, const message_visitor& known);
+                                       message_index& index, const message_visitor& known,
+                                       page_reader* pages);
 
 } // namespace troupe::storage

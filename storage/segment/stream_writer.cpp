@@ -161,13 +161,14 @@ uint64_t stream_writer::append(format::record_kind kind, const message_view& mes
   return active().end - size;
 }
 
-void stream_writer::erase(segment& in, size_t slot) {
+void stream_writer::erase(stream_seq sequence, const record_spot& record) {
+  segment& in = *record.in;
   ++in.erasures;
   in.has_summary = false;
-  const stream_seq sequence = in.index.sequence(slot);
+  in.new_pages = nullptr;
   ids_.on_erase(sequence);
   erased_.push_back(sequence);
-  erases_.push_back({in.number, in.index.offset(slot), in.index.size(slot), sequence});
+  erases_.push_back({in.number, record.offset, record.size, sequence});
 }
 
 void stream_writer::put_removals(format::record_kind kind, std::vector<stream_seq>& sequences) {
@@ -346,17 +347,30 @@ void stream_writer::add_writes(write_job& job, open_job& ends) {
     if (in->file) step_of(job, ends, in).most_ahead = 0;
 }
 
+bool stream_writer::is_obsolete(size_t position) const {
+  const auto& segments = index_.segments;
+  if (position + 1 >= segments.size()) return false;
+  // Settling needs the index of a paged segment, which may have to be built from that file.
+  const segment& in = *segments[position];
+  const bool lacks_index = in.file && in.is_paged() && (!in.has_summary || in.new_pages);
+  return segments[position + 1]->index.first()
+         <= (lacks_index ? index_.settled_before() : index_.marks.live);
+}
+
 void stream_writer::add_removals(write_job& job) {
   job.erases_ = std::exchange(erases_, {});
   job.renames_ = std::exchange(renames_, {});
   job.removals_ = std::exchange(removals_, {});
+  for (const uint64_t number : std::exchange(index_.unused_indexes, {}))
+    job.removals_.push_back(files_->index_path(number));
   const auto& segments = index_.segments;
-  for (size_t i = 0; i + 1 < segments.size(); ++i) {
-    if (segments[i + 1]->index.first() > index_.marks.live) break;
-    if (!segments[i]->file) continue;
-    job.removals_.push_back(segments[i]->file->path);
-    for (std::string& path : files_->derived_paths(segments[i]->number))
-      job.removals_.push_back(std::move(path));
+  for (size_t i = 0; is_obsolete(i); ++i) {
+    segment& in = *segments[i];
+    if (!in.file) continue;
+    in.keeps_index_file = in.is_paged() && segments[i + 1]->index.first() > index_.settled_before();
+    job.removals_.push_back(in.file->path);
+    job.removals_.push_back(files_->summary_path(in.number));
+    if (!in.keeps_index_file) job.removals_.push_back(files_->index_path(in.number));
   }
 }
 
@@ -376,10 +390,8 @@ stream_seq stream_writer::vanishing_end() const {
 /// damaged segment in front would cast doubt on those behind it.
 void stream_writer::drop_removed_files() {
   const auto& segments = index_.segments;
-  for (size_t i = 0; i + 1 < segments.size(); ++i) {
-    if (segments[i + 1]->index.first() > index_.marks.live) break;
+  for (size_t i = 0; is_obsolete(i); ++i)
     if (std::exchange(segments[i]->file, nullptr)) closed_bytes_.reset();
-  }
   index_.drop_ghosts();
 }
 

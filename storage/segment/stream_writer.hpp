@@ -49,7 +49,7 @@ public:
   /// A message that was removed from the middle; a frame only tells what the first one is.
   void removed(stream_seq sequence) { removed_.push_back(sequence); }
   /// Overwrites its bytes once the removal is durable.
-  void erase(segment& in, size_t slot);
+  void erase(stream_seq sequence, const record_spot& record);
 
   /// The next job gives the copy the name of its segment.
   void replace(const std::string& copy, std::shared_ptr<segment> in);
@@ -136,6 +136,8 @@ private:
   write_job::write_step& step_of(write_job& job, open_job& ends,
                                  const std::shared_ptr<segment>& in);
   void add_syncs(write_job& job, open_job& ends);
+  /// Returns whether the file of the segment at this position may go, if those before it may.
+  bool is_obsolete(size_t position) const;
   void add_removals(write_job& job);
   /// For a job that leaves nothing unsynced.
   void add_extent(write_job& job);

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "storage/compaction.hpp"
-#include "storage/index/index_format.hpp"
+#include "storage/index/index_file.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -17,6 +17,7 @@ public:
     size_t erasures = 0;
     result<void> how = error{errc::unavailable, "not written"};
     std::vector<segment_damage> damage{};
+    index_file_ptr pages{};
   };
   static constexpr size_t max_sources = 8;
 
@@ -25,7 +26,7 @@ public:
 
   result<void> run() override {
     for (source& from : sources_) {
-      from.how = write(from.number, from.damage);
+      from.how = write(from);
       if (!from.how && from.how.error().code != errc::not_found) return from.how;
     }
     return {};
@@ -38,6 +39,7 @@ public:
       from.in->is_damaged = is_unchanged && !from.how && from.how.error().code == errc::malformed;
       if (is_unchanged) report_damaged_messages(files_, index, *from.in, from.damage);
       from.in->has_summary = is_unchanged && from.how;
+      from.in->new_pages = from.in->has_summary ? from.pages : nullptr;
       if (from.in->has_summary) writer.rename(path + ".tmp", path);
       else writer.discard(path + ".tmp");
     }
@@ -45,16 +47,18 @@ public:
 
 private:
   /// Without a sync: a torn page is not used.
-  result<void> write(uint64_t number, std::vector<segment_damage>& damage) const {
-    const auto file = find_segment(files_, number);
+  result<void> write(source& from) const {
+    const auto file = find_segment(files_, from.number);
     if (!file) return file.error();
     const auto summary = scan_stored_segment(files_, *file);
     if (!summary && summary.error().code != errc::unsupported) return summary.error();
-    if (summary) damage = summary->damage;
-    const bool is_intact = summary && file->has_header && damage.empty();
+    if (summary) from.damage = summary->damage;
+    const bool is_intact = summary && file->has_header && from.damage.empty();
     const auto bytes = is_intact ? encode_index(*summary, *file, files_.key.get()) : std::nullopt;
     if (!bytes) return error{errc::malformed, file->path + " is damaged"};
-    const auto created = files_.system->create(files_.index_path(number) + ".tmp");
+    if (files_.cache)
+      from.pages = index_file::of_bytes(files_, *file, *bytes, index_file::home::disk);
+    const auto created = files_.system->create(files_.index_path(from.number) + ".tmp");
     if (!created) return created.error();
     return write_part(**created, 0, *bytes);
   }
@@ -65,10 +69,15 @@ private:
 
 } // namespace
 
-std::shared_ptr<compaction> plan_summaries(const stream_files& files, const message_index& index) {
+bool needs_index(const segment& in, bool pages) {
+  return in.is_settled() && (!in.has_summary || (pages && !in.is_paged() && !in.new_pages));
+}
+
+std::shared_ptr<compaction> plan_summaries(const stream_files& files, const message_index& index,
+                                           bool pages) {
   std::vector<summary_writing::source> sources;
   for (const auto& in : index.segments)
-    if (!in->has_summary && in != index.segments.back() && in->is_settled()
+    if (in != index.segments.back() && needs_index(*in, pages)
         && sources.size() < summary_writing::max_sources)
       sources.push_back({in, in->number, in->erasures});
   if (sources.empty()) return nullptr;

@@ -81,6 +81,7 @@ enum class rare_path : uint8_t {
   dead_letter,
   overtaken_key,
   missed_page,
+  paged_read,
   end_of_paging,
   // releases
   way_back,
@@ -202,6 +203,7 @@ inline constexpr std::array rare_path_names{
     "a job became a dead letter",
     "a job passed an earlier one that waited for its key",
     "a store missed a page",
+    "a page of an index was read",
     "an update ended the paging of a stream",
     "a server went back to the earlier release",
     "an older member kept the level from rising",

@@ -150,7 +150,7 @@ TEST_CASE("crash: flipped bits cost the messages that they hit, and those are re
     const stream_store& store = *driver.store;
     size_t missing = 0;
     for (const auto& [s, message] : driver.model.messages) {
-      const auto where = store.place_of(s);
+      const auto where = store.place_later(s)();
       if (where) {
         std::string buffer;
         REQUIRE(copy_of(*where->read(buffer, wait_mode::may_wait)) == message);

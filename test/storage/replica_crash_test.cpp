@@ -29,7 +29,8 @@ struct member {
       return (*salts)();
     };
     replica.options.pages = seed % 2 == 0;
-    replica.options.withholds_page = withhold_pages(seed, 5);
+    replica.options.cache = std::make_shared<page_cache>(0);
+    if (seed % 4 == 0) replica.options.withholds_page = withhold_pages(seed, 5);
   }
 
   faulty_file_system disk;
@@ -77,6 +78,7 @@ public:
       REQUIRE(checkpoint(one));
       counts_["missed page"] += one.replica.misses > 0 ? 1 : 0;
       survive(one, false);
+      counts_["paged"] += one.replica.store->segments().front()->is_paged() ? 1 : 0;
       REQUIRE(one.replica.content() == contents_.back());
       // A crash may bring back a segment that was removed as a whole, until the next job.
       REQUIRE(one.replica.write());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -70,7 +71,7 @@ struct following_observer final : store_observer {
   }
 };
 
-/// The seed also chooses the cipher, whether segments are compressed, and whether pages are missed.
+/// The seed also chooses the cipher, whether segments are compressed, and whether they are paged.
 class stream_driver {
 public:
   stream_driver(file_system& files, store_options options, uint64_t seed)
@@ -79,7 +80,8 @@ public:
     options_.key = test_key(seed);
     if (seed % 4 >= 2) {
       options_.pages = true;
-      options_.withholds_page = withhold_pages(seed, 6);
+      if (!options_.cache) options_.cache = std::make_shared<page_cache>(seed % 3 * 5000);
+      if (seed % 4 == 3) options_.withholds_page = withhold_pages(seed, 6);
     }
     compress = seed % 7 >= 4 || seed == 1;
   }
@@ -89,6 +91,9 @@ public:
   std::unique_ptr<stream_store> store;
   int compactions = 0;
   bool compress = false;
+  bool is_compacting = false, has_rare_subjects = false;
+  /// Runs between the steps of a search or purge, and must not change the messages.
+  std::function<void()> meanwhile = [] {};
 
   store_options& options() { return options_; }
 
@@ -109,7 +114,8 @@ public:
 
   void append() {
     stored m;
-    m.subject = test_subjects()[pick(test_subjects().size())];
+    const size_t subjects = test_subjects().size();
+    m.subject = test_subjects()[pick(has_rare_subjects ? 1 + pick(1 + pick(subjects)) : subjects)];
     if (pick(3) == 0) m.headers = "NATS/1.0\r\nA: " + std::to_string(pick(1000)) + "\r\n\r\n";
     m.body.assign(pick(20) == 0 ? pick(3000) : pick(40), static_cast<char>('a' + pick(26)));
     m.time = now_ += static_cast<int64_t>(pick(5));
@@ -162,6 +168,7 @@ public:
     const removed expected = model.purge(request.filter, request.before, request.keep);
     for (int steps = 0; !request.done; ++steps) {
       fetch(store->purge(request, 1 + pick(5)));
+      meanwhile();
       REQUIRE(steps < 100'000);
     }
     same(request.total, expected);
@@ -219,12 +226,14 @@ public:
     const auto copy = store->plan_compaction();
     if (!copy) return;
     ++compactions;
+    is_compacting = true;
     for (uint64_t n = pick(4); n > 0; --n)
       change();
     REQUIRE(copy->run());
     for (uint64_t n = pick(4); n > 0; --n)
       change();
     store->compacted(*copy);
+    is_compacting = false;
   }
 
   /// Searches in small steps, with changes between them.
@@ -241,8 +250,8 @@ public:
     const auto note = [&](std::string_view subject, stream_seq last) {
       REQUIRE(lasts.emplace(subject, last).second);
     };
-    for (last_search search{up_to}; !follow(store->advance(search, filters, 1 + pick(4), note));) {
-    }
+    for (last_search search{up_to}; !follow(store->advance(search, filters, 1 + pick(4), note));)
+      meanwhile();
     for (const auto& [s, m] : model.messages)
       if (s <= up_to && filters.matches(m.subject)) expected[m.subject] = s;
     REQUIRE(lasts == expected);
@@ -258,6 +267,13 @@ public:
       compare_message(some_sequence());
     compare_searches();
     compare_deleted();
+  }
+
+  /// Compares what does not have to wait for settle().
+  void compare_unsettled() {
+    if (pick(2) == 0) compare_subjects();
+    compare_searches();
+    compare_message(some_sequence());
   }
 
   /// True if the store has just the messages of that model, and goes on where it does.
@@ -325,8 +341,13 @@ private:
   }
 
   void compare_subjects() {
-    for (const std::string& subject : test_subjects())
-      same(insist([&] { return store->subject(subject); }), model.subject(subject));
+    for (const std::string& subject : test_subjects()) {
+      const auto expected = model.subject(subject);
+      REQUIRE(store->last_of(subject).value_or(stream_seq{})
+              == expected.value_or(subject_state{}).last);
+      if (!store->is_unsettled() || pick(3) == 0)
+        same(insist([&] { return store->subject(subject); }), expected);
+    }
     const std::string& filter = test_filters()[pick(test_filters().size())];
     std::string from, before;
     size_t found = 0, expected = 0;
@@ -384,12 +405,16 @@ private:
     message_count count{from};
     observer_.filters = &filters;
     observer_.count = &count;
-    while (observer_.count != nullptr && !follow(store->advance(count, filters, 1 + pick(4))))
-      change();
+    while (observer_.count != nullptr && !follow(store->advance(count, filters, 1 + pick(4)))) {
+      if (!store->is_paged() || pick(4) == 0) change();
+      meanwhile();
+    }
     if (std::exchange(observer_.count, nullptr) == nullptr) return;
     uint64_t expected = 0;
     for (const auto& [s, subject] : observer_.subjects)
       if (s >= from && filters.matches(subject)) {
+        // A count may leave out paged messages that have gone before it came to them.
+        if (s < std::min(count.first(), store->marks().live) && options_.pages) continue;
         ++expected;
         REQUIRE(count.first() <= s);
       }
@@ -414,6 +439,7 @@ private:
         from = ++searched;
       }
       if (pick(2) == 0) change();
+      meanwhile();
     }
   }
 

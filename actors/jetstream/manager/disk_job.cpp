@@ -194,6 +194,12 @@ result<stream_place> place_of(const node_storage& node, const storage::stream_me
     out.store.directory = node.directory->directory_of(meta.id);
     out.store.on_lost = node.watch->listener(meta, out.store.directory);
     out.store.on_read_failure = read_failure_listener(meta);
+    if (node.setup.pages) out.store.cache = node.setup.cache;
+    out.store.on_bad_index = [](const std::string& path) {
+      log::warn("JetStream: the index file \"{}\" is damaged or missing, and was built anew from "
+                "its segment",
+                path);
+    };
     return out;
   }
   out.files = memory ? std::move(memory) : std::make_shared<storage::memory_file_system>();

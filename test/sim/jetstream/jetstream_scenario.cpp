@@ -85,6 +85,8 @@ void withhold_pages(cluster_simulation& world) {
 }
 
 void count_paths(cluster_simulation& world, const workload& clients) {
+  for (const simulated_host& host : world.hosts)
+    world.paths[rare_path::paged_read] += host.sizes.cache && host.sizes.cache->loads() > 0 ? 1 : 0;
   for (const stream_history& stream : clients.streams)
     for (const stream_history::sighting& seen : stream.sightings)
       if (const auto write = stream.writes.find(seen.body);
@@ -261,6 +263,11 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   world.is_logged = world.is_logged || shape.is_logged;
   add_jetstream_servers(world, shape);
   if (shape.toggles_paging || seed % 4 == 3) withhold_pages(world);
+  // Half of the seeds page, most of them with room for a single page.
+  for (simulated_host& host : world.hosts) {
+    host.sizes.pages = seed % 4 == 1 || seed % 4 == 2 || shape.toggles_paging;
+    host.sizes.cache = std::make_shared<storage::page_cache>(seed % 3 == 0 ? 1 << 20 : 0);
+  }
   if (shape.sabotage) shape.sabotage(world);
   workload clients(world, shape);
   member_operator members(world, shape);

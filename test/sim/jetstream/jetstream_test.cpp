@@ -56,7 +56,7 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
                                stream_delete,
                                stream_update,
                                stream_created_again};
-  if (!shape.is_in_memory) paths.insert(paths.end(), {second_segment, missed_page});
+  if (!shape.is_in_memory) paths.insert(paths.end(), {second_segment, missed_page, paged_read});
   // Otherwise too few faults hit a disk for a short search.
   if (shape.nodes == 1) paths.insert(paths.end(), {torn_write, failed_stream, failed_consumer});
   if (shape.nodes > 1) paths.insert(paths.end(), {partition, one_way_partition, slow_route});

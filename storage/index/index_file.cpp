@@ -1,0 +1,201 @@
+#include "storage/index/index_file.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <utility>
+
+#include "protocol/invariant.hpp"
+
+namespace troupe::storage {
+namespace {
+
+constexpr size_t index_read_ahead_bytes = 256 * 1024;
+
+uint64_t next_index_number() {
+  static std::atomic<uint64_t> last{0};
+  return ++last;
+}
+
+/// The file has to be replaced. After any other error the next attempt may succeed.
+bool is_unusable(const error& why) {
+  return why.code == errc::malformed || why.code == errc::not_found || why.code == errc::io_failed;
+}
+
+} // namespace
+
+const index_page::child* slots_child(const index_page& directory, uint64_t distance) {
+  const auto& all = directory.children;
+  const auto behind = std::ranges::upper_bound(all, distance, {}, &index_page::child::first);
+  return behind == all.begin() ? nullptr : &behind[-1];
+}
+
+index_file::index_file(const stream_files& files, segment_file segment, index_prefix prefix,
+                       index_head head, std::string bytes)
+    : number_(next_index_number()), cache_(files.cache), segment_(std::move(segment)),
+      prefix_(std::move(prefix)), head_(std::move(head)), bytes_(std::move(bytes)) {}
+
+index_file::~index_file() { cache_->forget(number_); }
+
+index_file_ptr index_file::open(const stream_files& files, const segment_file& segment,
+                                segment_summary& summary) {
+  const auto opened = files.system->open(files.index_path(segment.header.number));
+  if (!opened) return nullptr;
+  const auto size = (*opened)->size();
+  const auto begin = read_part(**opened, 0, index_prefix::bytes);
+  const auto prefix = size && begin ? decode_index_prefix(*begin, segment) : std::nullopt;
+  if (!prefix || uint64_t{prefix->head.offset} + prefix->head.size != *size) return nullptr;
+  auto page = read_part(**opened, prefix->head.offset, prefix->head.size);
+  if (!page || !open_page(*page, prefix->head.offset, *prefix, files.key.get())) return nullptr;
+  auto head = decode_index_head(*page, segment, summary);
+  if (!head) return nullptr;
+  return std::make_shared<index_file>(files, segment, *prefix, std::move(*head), std::string{});
+}
+
+index_file_ptr index_file::of_bytes(const stream_files& files, const segment_file& segment,
+                                    std::string bytes, home where) {
+  const auto prefix = decode_index_prefix(bytes, segment);
+  invariant(prefix.has_value());
+  std::string page = bytes.substr(prefix->head.offset, prefix->head.size);
+  invariant(open_page(page, prefix->head.offset, *prefix, files.key.get()));
+  segment_summary unused;
+  auto head = decode_index_head(page, segment, unused);
+  invariant(head.has_value());
+  if (where == home::disk) bytes.clear();
+  bytes.shrink_to_fit();
+  return std::make_shared<index_file>(files, segment, *prefix, std::move(*head), std::move(bytes));
+}
+
+result<index_file_ptr> index_file::build(const stream_files& files, const segment_file& segment,
+                                         file* from) {
+  auto summary = scan_stored_segment(files, segment, from);
+  if (!summary) return summary.error();
+  summary->end = std::min(summary->end, segment.size);
+  auto bytes = encode_index(*summary, segment, files.key.get());
+  invariant(bytes.has_value());
+  return of_bytes(files, segment, std::move(*bytes), home::memory);
+}
+
+result<std::shared_ptr<file>> index_file::open_file(const stream_files& files) const {
+  if (const std::lock_guard lock(mutex_); is_in_memory() || kept_) return kept_;
+  return files.system->open(files.index_path(segment_.header.number));
+}
+
+bool index_file::keep_open(const stream_files& files) const {
+  const auto opened = open_file(files);
+  const std::lock_guard lock(mutex_);
+  if (opened) kept_ = *opened;
+  return static_cast<bool>(opened);
+}
+
+result<page_ptr> index_file::read(const stream_files& files, file* from,
+                                  const page_request& request, wait_mode mode) const {
+  const auto damaged = [] { return error{errc::malformed, "a page is damaged"}; };
+  const page_place place = request.place;
+  if (uint64_t{place.offset} + place.size > prefix_.head.offset) return damaged();
+  std::string bytes;
+  if (is_in_memory()) {
+    bytes = bytes_.substr(place.offset, place.size);
+  } else {
+    const bool reads_ahead = mode == wait_mode::prefetch && request.use == page_use::pass;
+    bytes.resize(place.size + (reads_ahead ? index_read_ahead_bytes : 0));
+    const auto got = from->read_at(bytes.data(), bytes.size(), place.offset, mode);
+    if (!got) return got.error();
+    if (*got < place.size) return damaged();
+    if (reads_ahead) bytes = bytes.substr(0, place.size);
+  }
+  if (!open_page(bytes, place.offset, prefix_, files.key.get())) return damaged();
+  if (bytes.capacity() > 2 * bytes.size() + 64) bytes.shrink_to_fit();
+  page_ptr page = decode_page(request.kind, std::move(bytes));
+  if (!page) return damaged();
+  cache_->insert(key_of(place), page, request.use);
+  return page;
+}
+
+result<page_ptr> index_file::cached_or_read(const stream_files& files,
+                                            const page_request& request) const {
+  if (page_ptr page = cache_->find(key_of(request.place))) return page;
+  const auto opened = open_file(files);
+  if (!opened) return opened.error();
+  return read(files, opened->get(), request, wait_mode::prefetch);
+}
+
+result<void> index_file::fetch(const stream_files& files, const page_request& request,
+                               bool is_written) const {
+  const auto page = cached_or_read(files, request);
+  if (page) return {};
+  return is_unusable(page.error()) ? replace(files, is_written) : page.error();
+}
+
+result<page_ptr> index_file::own_slots(const stream_files& files, stream_seq message) const {
+  const uint64_t distance = message - segment_.header.first;
+  const auto directory = cached_or_read(files, {page_kind::slot_directory, head_.slot_directory});
+  if (!directory) return directory;
+  const index_page::child* const child = slots_child(**directory, distance);
+  if (child == nullptr) return page_ptr{};
+  auto page = cached_or_read(files, {page_kind::slots, child->place, page_use::pass});
+  if (page && !std::ranges::binary_search((*page)->slots, distance, {}, &index_slot::distance))
+    return page_ptr{};
+  return page;
+}
+
+result<page_ptr> index_file::fetch_slots(const stream_files& files, stream_seq message,
+                                         file& segment) const {
+  if (!stored().has_message(message))
+    return error{errc::malformed, "message " + std::to_string(value(message)) + " is damaged"};
+  if (!successor()) {
+    auto page = own_slots(files, message);
+    if (page ? *page != nullptr : !is_unusable(page.error())) return page;
+    if (auto done = replace(files, false, &segment); !done) return done.error();
+  }
+  return successor()->fetch_slots(files, message, segment);
+}
+
+void index_file::check(const stream_files& files) const {
+  if (is_in_memory()) return;
+  const auto bytes = read_file(*files.system, files.index_path(segment_.header.number));
+  if (bytes ? !decode_index(*bytes, segment_, files.key.get())
+            : bytes.error().code == errc::io_failed)
+    static_cast<void>(replace(files, false)); // after a failure, a reader tries again
+}
+
+result<void> index_file::replace(const stream_files& files, bool is_written, file* segment) const {
+  const std::lock_guard one_at_a_time(replacing_);
+  if (successor()) return {};
+  invariant(!is_in_memory());
+  const uint64_t number = segment_.header.number;
+  const auto named = find_segment(files, number);
+  if (!named && named.error().code != errc::not_found) return named.error();
+  const bool has_name = named && named->header.salt == segment_.header.salt;
+  const std::string path = files.index_path(number);
+  const bool has_file = has_name && files.system->open(path);
+  segment_summary unused;
+  index_file_ptr next = has_file ? open(files, segment_, unused) : nullptr;
+  if (next && next->prefix_.identity == prefix_.identity) next = nullptr;
+  if (!next && (has_name || segment != nullptr)) {
+    auto built = build(files, segment_, segment);
+    if (!built && built.error().code != errc::not_found) return built.error();
+    if (built) next = std::move(*built);
+  }
+  if (has_name && next && next->is_in_memory()) {
+    if ((is_written || has_file) && files.on_bad_index) files.on_bad_index(path);
+    if (has_file) static_cast<void>(remove_index(files, number)); // so that a start scans
+  }
+  const std::lock_guard lock(mutex_);
+  successor_ = std::move(next);
+  is_lost_ = !successor_;
+  if (is_lost_ && segment != nullptr) return error{errc::io_failed, segment_.path + " is gone"};
+  return {};
+}
+
+index_file_ptr index_file::successor() const {
+  const std::lock_guard lock(mutex_);
+  return successor_;
+}
+
+bool index_file::is_lost() const {
+  const std::lock_guard lock(mutex_);
+  return is_lost_;
+}
+
+} // namespace troupe::storage

@@ -1,0 +1,104 @@
+// One version of a segment's index: its head, and the way to its pages. The pages are on the disk,
+// or in memory until a compaction has written them.
+//
+// A page that is damaged or missing is never an answer. The thread that finds it gives this object
+// a *successor*: the newer file, or an index that it builds from the segment. The store takes the
+// successor over at its next miss.
+//
+// Any thread. Only read() with `no_wait` and the accessors are for a reactor.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "protocol/result.hpp"
+#include "storage/index/index_format.hpp"
+#include "storage/index/page_cache.hpp"
+
+namespace troupe::storage {
+
+class index_file;
+using index_file_ptr = std::shared_ptr<const index_file>;
+
+struct page_request {
+  page_kind kind = page_kind::slots;
+  page_place place;
+  page_use use = page_use::lookup;
+};
+
+/// Returns the child of a directory of slots that has this distance, if any has; null otherwise.
+const index_page::child* slots_child(const index_page& directory, uint64_t distance);
+
+class index_file {
+public:
+  enum class home : uint8_t { disk, memory };
+
+  /// Reads the head into `summary`. Returns null unless the segment has an index file of its own.
+  /// `files` has a cache, here and below.
+  static index_file_ptr open(const stream_files& files, const segment_file& segment,
+                             segment_summary& summary);
+  /// Takes the result of encode_index(). With `disk` the caller writes those bytes.
+  static index_file_ptr of_bytes(const stream_files& files, const segment_file& segment,
+                                 std::string bytes, home where);
+  /// Scans the segment, through `from` if that is given, and keeps the index in memory.
+  static result<index_file_ptr> build(const stream_files& files, const segment_file& segment,
+                                      file* from = nullptr);
+
+  index_file(const stream_files& files, segment_file segment, index_prefix prefix, index_head head,
+             std::string bytes);
+  ~index_file();
+  index_file(const index_file&) = delete;
+  index_file& operator=(const index_file&) = delete;
+
+  const index_head& head() const { return head_; }
+  /// Returns the messages that have a slot.
+  const gap_set& stored() const { return *head_.stored; }
+  bool is_in_memory() const { return !bytes_.empty(); }
+  page_cache::key key_of(page_place place) const { return {number_, place.offset}; }
+
+  /// Opens the file for read(); null if the index is in memory.
+  result<std::shared_ptr<file>> open_file(const stream_files& files) const;
+  /// Keeps the pages readable after an erasure has removed the file. Returns false if it cannot.
+  bool keep_open(const stream_files& files) const;
+  /// Reads a page into the cache. Errors: `malformed` for a damaged one, and those of the file.
+  result<page_ptr> read(const stream_files& files, file* from, const page_request& request,
+                        wait_mode mode) const;
+
+  /// Brings a page into memory, and for a pass those behind it; or else makes the successor.
+  /// `is_written` says that a missing file is worth a report.
+  result<void> fetch(const stream_files& files, const page_request& request, bool is_written) const;
+  /// Returns the page of slots that has the message, from this index or its successors. `malformed`
+  /// if the record is damaged or erased. `segment` reads the segment, which may have lost its name.
+  result<page_ptr> fetch_slots(const stream_files& files, stream_seq message, file& segment) const;
+  /// Checks all pages on the disk, and makes the successor if one is damaged.
+  void check(const stream_files& files) const;
+  /// Makes the successor. Reports and removes a file that is still this version.
+  result<void> replace(const stream_files& files, bool is_written, file* segment = nullptr) const;
+
+  /// Returns null until there is one.
+  index_file_ptr successor() const;
+  /// Returns whether replace() has found neither the index nor its segment.
+  bool is_lost() const;
+
+private:
+  result<page_ptr> cached_or_read(const stream_files& files, const page_request& request) const;
+  /// Returns null if the page has no such slot.
+  result<page_ptr> own_slots(const stream_files& files, stream_seq message) const;
+
+  const uint64_t number_; // unique in this process
+  const std::shared_ptr<page_cache> cache_;
+  const segment_file segment_;
+  const index_prefix prefix_;
+  const index_head head_;
+  const std::string bytes_;
+
+  mutable std::mutex replacing_; // one thread scans, and the others wait for it
+  mutable std::mutex mutex_;     // for the members below
+  mutable index_file_ptr successor_;
+  mutable std::shared_ptr<file> kept_;
+  mutable bool is_lost_ = false;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,150 @@
+#include "storage/index/page_reader.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::storage {
+
+result<std::shared_ptr<file>> page_reader::file_of(const index_file_ptr& index) {
+  const uint64_t number = index->key_of({}).first;
+  for (const open_index& one : open_)
+    if (one.number == number) return one.handle;
+  auto opened = index->open_file(*files_);
+  if (!opened || !*opened) return opened;
+  if (open_.size() == max_open_files) open_.erase(open_.begin());
+  if (open_permit permit = files_->system->permit(file_use::reading))
+    open_.push_back({index, number, *opened, std::move(permit)});
+  return opened;
+}
+
+page_ptr page_reader::page(segment& in, const page_request& request) {
+  const page_cache::key key = in.pages->key_of(request.place);
+  if (holding_ != holding::off)
+    if (const auto held = held_.find(key); held != held_.end()) return held->second;
+  page_ptr found = files_->cache->find(key);
+  if (!found)
+    if (const auto from = file_of(in.pages))
+      if (auto read = in.pages->read(*files_, from->get(), request, wait_mode::no_wait))
+        found = std::move(*read);
+  if (!found) note_miss(in, request);
+  else if (holding_ == holding::collects) held_.emplace(key, found);
+  return found;
+}
+
+void page_reader::reject(segment& in) { note_miss(in, std::nullopt); }
+
+bool page_reader::keep_index(segment& in) {
+  if (in.pages->keep_open(*files_)) return true;
+  reject(in);
+  return false;
+}
+
+void page_reader::note_miss(segment& in, const std::optional<page_request>& request) {
+  ++waits_;
+  if (holding_ == holding::relies) return;
+  if (adopt_successor(in) || misses_.size() == max_misses) return;
+  misses_.emplace(in.pages->key_of(request ? request->place : page_place{}),
+                  miss{in.pages, request, in.index.first()});
+}
+
+bool page_reader::adopt_successor(segment& in) {
+  const index_file_ptr newer = in.pages->successor();
+  if (!newer && !in.pages->is_lost()) return false;
+  if (newer && adopt(in, newer)) in.has_summary = in.has_summary && !newer->is_in_memory();
+  else
+    failure_ = error{errc::io_failed,
+                     files_->segment_path(in.number) + " has lost messages, and so has its index"};
+  return true;
+}
+
+bool page_reader::adopt(segment& in, index_file_ptr newer) const {
+  if (!newer->stored().covers(*in.gaps, index_.settled_before())) return false;
+  in.pages = std::move(newer);
+  return true;
+}
+
+const index_page* page_reader::slots_of(segment& in, uint64_t distance) {
+  const uint64_t number = in.pages->key_of({}).first;
+  for (const recent_slots& one : recent_)
+    if (one.index == number && distance >= one.low && distance < one.high
+        && (one.is_held || holding_ != holding::collects))
+      return one.page.get();
+  const page_ptr directory = page(in, {page_kind::slot_directory, in.pages->head().slot_directory});
+  if (!directory) return nullptr;
+  const index_page::child* const child = slots_child(*directory, distance);
+  if (child == nullptr) {
+    reject(in);
+    return nullptr;
+  }
+  const auto before = std::ranges::find_if(recent_, [&](const recent_slots& one) {
+    return one.index == number && (one.high == child->first || one.low == child->first);
+  });
+  const bool is_pass = before != recent_.end() || child == directory->children.data();
+  page_ptr slots =
+      page(in, {page_kind::slots, child->place, is_pass ? page_use::pass : page_use::lookup});
+  if (!slots) return nullptr;
+  const uint64_t high = child == &directory->children.back() ? UINT64_MAX : child[1].first;
+  recent_slots& kept = before != recent_.end() ? *before : recent_[next_recent_++ % recent_.size()];
+  kept = {number, child->first, high, std::move(slots), holding_ == holding::collects};
+  return kept.page.get();
+}
+
+std::optional<record_spot> page_reader::stored_record(segment& in, stream_seq sequence) {
+  const uint64_t distance = sequence - in.index.first();
+  const index_page* const found = slots_of(in, distance);
+  if (found == nullptr) return std::nullopt;
+  const std::vector<index_slot>& slots = found->slots;
+  const uint64_t guess = distance - slots.front().distance;
+  const auto at = guess < slots.size() && slots[guess].distance == distance
+                      ? slots.begin() + static_cast<ptrdiff_t>(guess)
+                      : std::ranges::lower_bound(slots, distance, {}, &index_slot::distance);
+  if (at != slots.end() && at->distance == distance && uint64_t{at->offset} + at->size <= in.end)
+    return record_spot{&in, at->offset, at->size, at->has_headers != 0};
+  reject(in);
+  return std::nullopt;
+}
+
+attempt<record_spot> page_reader::locate(stream_seq sequence) {
+  if (const auto at = index_.find(sequence)) return {at.record()};
+  if (sequence >= index_.resident_from() || sequence < index_.marks.live) return {};
+  segment& in = **index_.segment_from(sequence);
+  if (!in.is_paged() || !in.gaps->has_message(sequence)) return {};
+  if (const auto record = stored_record(in, sequence)) return {*record};
+  return {{}, sequence};
+}
+
+std::function<result<void>()> page_reader::take_misses() {
+  // A miss may be old: its file may have gone for a good reason since.
+  for (auto at = misses_.begin(); at != misses_.end();) {
+    const segment& in = **index_.segment_from(at->second.first);
+    at->second.is_written = in.has_summary && !in.new_pages;
+    at = in.pages == at->second.index ? std::next(at) : misses_.erase(at);
+  }
+  return [misses = std::exchange(misses_, {}), files = files_, failure = failure_] {
+    result<void> all = failure ? *failure : result<void>{};
+    for (const auto& [key, one] : misses) {
+      auto done = one.request ? one.index->fetch(*files, *one.request, one.is_written)
+                              : one.index->replace(*files, one.is_written);
+      if (!done) all = std::move(done);
+    }
+    return all;
+  };
+}
+
+void page_reader::release_pages() {
+  held_.clear();
+  for (recent_slots& one : recent_)
+    one.is_held = false;
+}
+
+void page_reader::close_removed() {
+  std::erase_if(open_, [](const open_index& one) { return one.of.expired(); });
+}
+
+void page_reader::rest() {
+  open_.clear();
+  recent_ = {};
+  held_.clear();
+}
+
+} // namespace troupe::storage

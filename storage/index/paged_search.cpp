@@ -1,0 +1,184 @@
+#include "storage/index/paged_search.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace troupe::storage {
+
+step_result step_of(walk_outcome how, const message_index& index) {
+  if (how != walk_outcome::miss) return {how == walk_outcome::done};
+  return {false, std::max(index.marks.live, stream_seq{1})};
+}
+
+bool unchain_for(const message_index& index, const subject_filters& filters, size_t at_most) {
+  constexpr size_t few_subjects = 64;
+  if (filters.has_wildcards() || filters.texts().size() > few_subjects) {
+    index.unchain(at_most);
+    return !index.is_unchaining();
+  }
+  for (const std::string& subject : filters.texts())
+    index.unchain(subject);
+  return true;
+}
+
+std::shared_ptr<segment> segment_pass::enter(const message_index& index,
+                                             const subject_filters& filters, stream_seq from,
+                                             stream_seq end) {
+  low = std::max({low, from, index.marks.live});
+  if (low >= high) {
+    if (filters.is_one_subject() && !index.is_unchaining()) {
+      const auto e = index.subjects().find(filters.texts().front());
+      low = std::max(low, e && e->paged > 0 ? e->paged_first : end);
+    }
+    if (low < end) low = std::min(index.next_live(low), end);
+    if (low >= end) return nullptr;
+    high = std::min(index.segment_end(low), end);
+    walk = {};
+  }
+  return *index.segment_from(low);
+}
+
+walk_outcome paged_count::advance(page_reader& pages, const subject_filters& filters,
+                                  uint64_t until) {
+  const message_index& index = pages.index();
+  const auto visit = [&](const visited_run& run) {
+    stream_seq low = low_;
+    // The observer may have heard of messages that have gone since the walk began.
+    if (index.marks.live > low) {
+      const auto e = index.subjects().find(run.subject());
+      low = std::max(low, e && e->paged > 0 ? e->paged_first : high_);
+    }
+    const auto part = run.count(low, high_);
+    if (!part) return walk_outcome::miss;
+    counted_.messages += part->messages;
+    if (part->messages > 0) counted_.first = std::min(counted_.first, part->first);
+    return walk_outcome::done;
+  };
+  for (;;) {
+    if (low_ == high_) {
+      const stream_seq floor = std::max(from_, index.marks.live);
+      if (high_ <= floor) return walk_outcome::done;
+      low_ = std::max(floor, (*index.segment_from(high_ - 1))->index.first());
+      if (low_ >= high_) low_ = floor;
+      walk_ = {};
+    }
+    segment& in = **index.segment_from(high_ - 1);
+    if (high_ > index.settled_before() && in.is_paged()
+        && in.gaps->next_message(low_).value_or(high_) < high_)
+      if (const auto how = walk_.advance(pages, in, filters, until, visit);
+          how != walk_outcome::done)
+        return how;
+    high_ = low_;
+    if (++index.steps >= until) return walk_outcome::more;
+  }
+}
+
+void paged_count::on_remove(stream_seq sequence, std::string_view subject) {
+  if (sequence >= high_ || (sequence >= low_ && walk_.has_passed(subject, sequence)))
+    --counted_.messages;
+}
+
+walk_outcome paged_first_search::advance(page_reader& pages, const subject_filters& filters,
+                                         stream_seq from, uint64_t until) {
+  const message_index& index = pages.index();
+  std::vector<stream_seq> matches;
+  const auto visit = [&](const visited_run& run) {
+    if (!run.read(pass_.low, end_, matches)) return walk_outcome::miss;
+    for (const stream_seq match : matches)
+      keep(match);
+    return walk_outcome::done;
+  };
+  for (;;) {
+    const stream_seq high = pass_.high;
+    const auto in = pass_.enter(index, filters, from, index.resident_from());
+    if (!in || pass_.high != high) {
+      found_.clear();
+      end_ = pass_.high;
+    }
+    if (!in) return walk_outcome::done;
+    if (const auto how = pass_.walk.advance(pages, *in, filters, until, visit);
+        how != walk_outcome::done)
+      return how;
+    if (!found_.empty()) return walk_outcome::done;
+    pass_.low = pass_.high;
+    if (index.steps >= until) return walk_outcome::more;
+  }
+}
+
+void paged_first_search::keep(stream_seq match) {
+  if (match >= end_) return;
+  found_.push_back(match);
+  std::ranges::push_heap(found_);
+  if (found_.size() <= most_) return;
+  std::ranges::pop_heap(found_);
+  end_ = found_.back();
+  found_.pop_back();
+}
+
+std::vector<stream_seq> paged_first_search::take() {
+  std::ranges::sort(found_, std::greater{});
+  return std::move(found_);
+}
+
+walk_outcome find_paged_before(page_reader& pages, std::string_view subject, stream_seq& before,
+                               uint64_t until) {
+  const message_index& index = pages.index();
+  const auto e = index.subjects().find(subject);
+  const stream_seq floor = std::max(index.marks.live, e && e->paged > 0 ? e->paged_first : before);
+  const subject_filters::range only{std::string{subject}, true};
+  while (before > floor) {
+    segment& in = **index.segment_from(before - 1);
+    // The first walk finds the last run that begins in time, so that only this needs its postings.
+    std::optional<stream_seq> begin;
+    stream_seq found{};
+    const auto choose = [&](const visited_run& run) {
+      if (run.first() < before) begin = std::max(floor, run.first());
+      return walk_outcome::done;
+    };
+    const auto read = [&](const visited_run& run) {
+      const auto part = run.count(*begin, before);
+      if (part) found = std::max(found, part->last);
+      return part ? walk_outcome::done : walk_outcome::miss;
+    };
+    if (in.messages > 0
+        && (run_walk{}.advance(pages, in, only, UINT64_MAX, choose) != walk_outcome::done
+            || (begin
+                && run_walk{}.advance(pages, in, only, UINT64_MAX, read) != walk_outcome::done)))
+      return walk_outcome::miss;
+    if (found != stream_seq{}) {
+      before = found;
+      return walk_outcome::done;
+    }
+    before = begin.value_or(in.index.first() < before ? in.index.first() : floor);
+    if (++index.steps >= until && before > floor) return walk_outcome::more;
+  }
+  before = {};
+  return walk_outcome::done;
+}
+
+walk_outcome find_paged_from(page_reader& pages, std::string_view subject, stream_seq& from,
+                             uint64_t until) {
+  const message_index& index = pages.index();
+  const subject_filters::range only{std::string{subject}, true};
+  for (from = index.next_live(from); from < index.resident_from(); from = index.next_live(from)) {
+    stream_seq found{};
+    const auto read = [&](const visited_run& run) {
+      const auto part = run.count(from, index.resident_from());
+      if (!part) return walk_outcome::miss;
+      found = part->first;
+      if (part->messages == 0) from = std::max(from, run.last());
+      return part->messages > 0 ? walk_outcome::more : walk_outcome::done;
+    };
+    const auto how = run_walk{}.advance(pages, **index.segment_from(from), only, UINT64_MAX, read);
+    if (how == walk_outcome::miss) return how;
+    from = found != stream_seq{} ? found : index.segment_end(from);
+    if (found != stream_seq{}) return walk_outcome::done;
+    if (index.steps >= until) return walk_outcome::more;
+  }
+  from = {};
+  return walk_outcome::done;
+}
+
+} // namespace troupe::storage

@@ -1,0 +1,239 @@
+#include "storage/index/paged_upkeep.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/invariant.hpp"
+
+namespace troupe::storage {
+namespace {
+
+const subject_filters::range every_subject{};
+
+} // namespace
+
+// Removals.
+
+std::optional<removal_facts> paged_upkeep::prepare(stream_seq sequence, std::string_view subject) {
+  const attempt<record_spot> record = pages_.locate(sequence);
+  if (record.needs_read) return std::nullopt;
+  removal_facts facts{record.known};
+  if (index_.marks.live >= index_.resident_from()) return facts;
+  const bool is_paged = sequence < index_.resident_from();
+  if (is_paged && facts.record.in->index.slots() > 0) index_.unchain(subject);
+  if (sequence == index_.marks.live) return facts;
+  const auto e = index_.subjects().find(subject);
+  const bool leaves_paged_last =
+      e && (is_paged ? e->last == sequence && e->paged > 1 : e->messages == 1 && e->paged > 0);
+  if (!leaves_paged_last) return facts;
+  const auto stays = [sequence](stream_seq one) { return one != sequence; };
+  const auto last = last_that_stays(subject, *e, stays, index_.steps + steps_of_call);
+  if (!last) return std::nullopt;
+  facts.last_paged = *last;
+  if (!has_plan_) newest_.erase(newest_.find(subject));
+  return facts;
+}
+
+std::optional<stream_seq>
+paged_upkeep::last_that_stays(std::string_view subject, const entry& e,
+                              const std::function<bool(stream_seq)>& stays, uint64_t until) {
+  constexpr size_t most_given_up = 1024;
+  if (std::exchange(newest_before_, index_.resident_from()) != index_.resident_from()
+      || (!has_plan_ && newest_.size() > most_given_up))
+    newest_.clear();
+  auto known = newest_.find(subject);
+  if (known == newest_.end()) {
+    const stream_seq end = e.messages == 0 ? e.last + 1 : index_.resident_from();
+    known = newest_.emplace(subject, newest_paged{end, {}}).first;
+  }
+  newest_paged& seen = known->second;
+  for (const stream_seq one : seen.found)
+    if (index_.contains(one) && stays(one)) return one;
+  while (seen.searched_from != stream_seq{}) {
+    const auto how = index_.steps >= until
+                         ? walk_outcome::more
+                         : find_paged_before(pages_, subject, seen.searched_from, until);
+    if (how == walk_outcome::more) pages_.yield();
+    if (how != walk_outcome::done) return std::nullopt;
+    if (seen.searched_from == stream_seq{}) break;
+    seen.found.push_back(seen.searched_from);
+    if (stays(seen.searched_from)) return seen.searched_from;
+  }
+  return stream_seq{};
+}
+
+std::optional<segment_rest> paged_upkeep::prepare_front(stream_seq sequence) {
+  if (sequence <= index_.marks.live || sequence >= index_.resident_from()) return segment_rest{};
+  segment& in = **index_.segment_from(sequence);
+  if (!in.is_paged()) return segment_rest{};
+  segment_rest rest{&in, in.messages, in.bytes, in.live_record_bytes};
+  for (auto at = in.gaps->next_message(index_.marks.live); at && *at < sequence;
+       at = in.gaps->next_message(*at + 1)) {
+    const auto record = pages_.stored_record(in, *at);
+    if (!record) return std::nullopt;
+    --rest.messages;
+    rest.bytes -= index_.accounted(*record);
+    rest.live_record_bytes -= record->size;
+  }
+  return rest;
+}
+
+std::optional<record_spot> paged_upkeep::removed_record(stream_seq sequence) {
+  segment& in = **index_.segment_from(sequence);
+  if (!in.file || !in.is_paged() || !in.pages->stored().has_message(sequence)) return record_spot{};
+  // Settling needs the message's subject, which no index has after its erasure.
+  if (sequence >= index_.settled_before() && in.gaps->has_message(sequence)
+      && !pages_.keep_index(in))
+    return std::nullopt;
+  return pages_.stored_record(in, sequence);
+}
+
+bool paged_upkeep::with_pages_for(std::span<const planned_removal> removals,
+                                  const std::function<void()>& change) {
+  using enum page_reader::holding;
+  has_plan_ = true;
+  pages_.hold_pages(collects);
+  bool is_ready = true;
+  stream_seq front{};
+  for (const planned_removal& one : removals) {
+    if (one.what == planned_removal::kind::front) {
+      front = std::max(front, one.sequence);
+      is_ready &= prepare_front(one.sequence).has_value();
+    } else if (one.sequence >= front && index_.contains(one.sequence)) {
+      is_ready &= !pages_.locate(one.sequence).needs_read;
+    } else if (one.what == planned_removal::kind::erasure
+               && one.sequence < index_.resident_from()) {
+      is_ready &= removed_record(one.sequence).has_value();
+    }
+  }
+  pages_.hold_pages(off); // the searches keep their results instead
+  is_ready &= plan_lasts(removals);
+  if (is_ready) {
+    pages_.hold_pages(relies);
+    change(); // an exception ends the store
+    pages_.hold_pages(off);
+    pages_.release_pages();
+    newest_.clear();
+  }
+  has_plan_ = false;
+  return is_ready;
+}
+
+/// Searches each subject that may lose its last message, down to a paged message that stays.
+bool paged_upkeep::plan_lasts(std::span<const planned_removal> removals) {
+  if (index_.marks.live >= index_.resident_from()) return true;
+  std::map<std::string_view, std::vector<stream_seq>> planned;
+  for (const planned_removal& one : removals)
+    if (one.what != planned_removal::kind::front
+        && (one.sequence >= index_.marks.next || index_.contains(one.sequence)))
+      planned[one.subject].push_back(one.sequence);
+  const uint64_t until = index_.steps + steps_of_call;
+  bool is_ready = true;
+  for (auto& [subject, sequences] : planned) {
+    index_.unchain(subject);
+    const auto e = index_.subjects().find(subject);
+    if (!e || e->paged == 0) continue;
+    const bool ascends =
+        std::ranges::adjacent_find(sequences, std::greater_equal{}) == sequences.end();
+    std::ranges::sort(sequences);
+    const auto stays = [&all = sequences](stream_seq one) {
+      return !std::ranges::binary_search(all, one);
+    };
+    const bool loses_all = ascends && sequences.size() == e->messages + e->paged;
+    if (sequences.back() < index_.marks.next
+        && (loses_all || (index_.contains(e->last) && stays(e->last))))
+      continue;
+    is_ready &= last_that_stays(subject, *e, stays, until).has_value();
+  }
+  return is_ready;
+}
+
+std::optional<std::string> paged_upkeep::subject_of(stream_seq sequence) {
+  if (std::exchange(unnamed_, sequence) != sequence) naming_ = {};
+  std::optional<std::string> found;
+  const auto visit = [&](const visited_run& run) {
+    if (!run.read(sequence, sequence + 1, gone_)) return walk_outcome::miss;
+    if (!gone_.empty()) found = run.subject();
+    return found ? walk_outcome::more : walk_outcome::done;
+  };
+  segment& in = **index_.segment_from(sequence);
+  const auto how = naming_.advance(pages_, in, every_subject, index_.steps + steps_of_call, visit);
+  if (how == walk_outcome::more && !found) pages_.yield();
+  if (how == walk_outcome::done) {
+    naming_ = {};
+    pages_.reject(in);
+  }
+  return found;
+}
+
+// Settling.
+
+walk_outcome paged_upkeep::settle_run(const visited_run& run, stream_seq end) {
+  const stream_seq settled = index_.settled_before();
+  if (run.last() < settled || run.first() >= end) return walk_outcome::done;
+  index_.unchain(run.subject());
+  auto e = index_.subjects().find(run.subject());
+  if (!e || e->paged == 0 || e->paged_first >= std::min(end, run.last() + 1))
+    return walk_outcome::done;
+  if (!run.read(std::max(e->paged_first, settled), end, gone_)) return walk_outcome::miss;
+  invariant(gone_.size() <= e->paged);
+  e->paged -= gone_.size();
+  e->paged_first = std::min(end, run.last() + 1);
+  index_.update(run.subject(), *e);
+  if (index_.observer != nullptr && !gone_.empty())
+    index_.steps += index_.observer->on_settled(run.subject(), gone_);
+  return walk_outcome::done;
+}
+
+walk_outcome paged_upkeep::settle(uint64_t until) {
+  const auto visit = [this](const visited_run& run) { return settle_run(run, settling_.high); };
+  while (is_unsettled()) {
+    const stream_seq from = index_.settled_before();
+    if (settling_.low != from)
+      settling_ = {from, std::min(index_.marks.live, index_.segment_end(from)), {}};
+    segment& in = **index_.segment_from(from);
+    if (in.is_paged() && in.gaps->next_message(from).value_or(settling_.high) < settling_.high)
+      if (const auto how = settling_.walk.advance(pages_, in, every_subject, until, visit);
+          how != walk_outcome::done)
+        return how;
+    index_.set_settled_before(settling_.high);
+    if (++index_.steps >= until) break;
+  }
+  return is_unsettled() ? walk_outcome::more : walk_outcome::done;
+}
+
+attempt<std::optional<paged_upkeep::entry>> paged_upkeep::settled_entry(std::string_view subject) {
+  index_.unchain(subject);
+  const uint64_t until = index_.steps + steps_of_call;
+  const stream_seq end = std::min(index_.marks.live, index_.resident_from());
+  while (is_unsettled()) {
+    auto e = index_.subjects().find(subject);
+    if (!e || e->paged == 0 || e->paged_first >= end || e->last < index_.marks.live) break;
+    const stream_seq from = std::max(e->paged_first, index_.settled_before());
+    const stream_seq high = std::min(end, index_.segment_end(from));
+    const auto visit = [&](const visited_run& run) { return settle_run(run, high); };
+    if (index_.steps >= until) pages_.yield();
+    if (index_.steps >= until
+        || run_walk{}.advance(pages_, **index_.segment_from(from),
+                              subject_filters::range{std::string{subject}, true}, UINT64_MAX, visit)
+               != walk_outcome::done)
+      return {{}, index_.marks.live};
+    e = index_.subjects().find(subject);
+    if (!e) break;
+    e->paged_first = high;
+    index_.update(subject, *e);
+  }
+  return {index_.subject(subject)};
+}
+
+bool paged_upkeep::find_first(std::string_view subject, stream_seq& first) {
+  const auto how = find_paged_from(pages_, subject, first, index_.steps + steps_of_call);
+  invariant(first != stream_seq{});
+  entry e = index_.subjects().find(subject).value();
+  e.paged_first = first;
+  index_.update(subject, e);
+  if (how == walk_outcome::more) pages_.yield();
+  return how == walk_outcome::done;
+}
+
+} // namespace troupe::storage
