@@ -124,7 +124,7 @@ def interest(stage: Stage, share: float) -> Rows:
     stage.start()
     stage.connect()
     stage.do("streams", subject="j.>", stream={"name": "S", "retention": "interest"})
-    worker = {"durable_name": "w", "ack_policy": "explicit", "ack_wait": HOUR, "max_ack_pending": -1}
+    worker = {"durable_name": "w", "filter_subject": "j.>", "ack_policy": "explicit", "ack_wait": HOUR, "max_ack_pending": -1}
     stage.do("consumer", name="S", consumer=worker, count=0)
     stage.do("fill", subject="j.#", subjects=1000, count=count, bytes=100)
     cost = stage.cost("visit", name="S", consumer={"ack_policy": "explicit"}, count=1, linger=1)
