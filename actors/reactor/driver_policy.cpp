@@ -47,6 +47,7 @@ driver_policy::driver_policy(unsigned reactors, driver_policy_config config)
 bool driver_policy::sample(nanos now, unsigned driver, const driver_load& load) {
   driver_state& state = drivers_[driver];
   if (load.elapsed <= nanos::zero() || load.reactors.size() != state.reactors) return false;
+  state.sampled_at = now;
   state.share = share_of(busy_time_of(load.reactors), load.elapsed);
   hold_since(state.light_since, state.share < config_.gather_below, now);
   if (!is_saturated(load)) {
@@ -60,8 +61,7 @@ bool driver_policy::sample(nanos now, unsigned driver, const driver_load& load) 
   }
   state.saturated_for += load.elapsed;
   for (const reactor_load& r : load.reactors) busy_[r.reactor] += r.busy;
-  if (state.saturated_samples < config_.spread_windows && state.saturated_for < config_.spread_after)
-    return false;
+  if (state.saturated_samples < config_.spread_windows) return false;
   state.saturated_samples = 0;
   return spread(driver, load);
 }
@@ -77,38 +77,44 @@ bool driver_policy::is_saturated(const driver_load& load) const {
 }
 
 bool driver_policy::spread(unsigned driver, const driver_load& load) {
+  const nanos elapsed = drivers_[driver].saturated_for;
+  const auto has_worked = [&](const reactor_load& r) { return busy_[r.reactor] > nanos::zero(); };
+  const nanos usual = elapsed / std::ranges::count_if(load.reactors, has_worked);
   // Idle reactors stay. The driver's own takes part, since its part is the one that stays.
   std::vector<reactor_load> loads;
-  for (const reactor_load& r : load.reactors)
-    if (busy_[r.reactor] > nanos::zero() || r.reactor == driver)
-      loads.push_back({r.reactor, busy_[r.reactor]});
+  for (const reactor_load& r : load.reactors) {
+    if (has_worked(r)) loads.push_back({r.reactor, busy_[r.reactor]});
+    else if (r.waits) loads.push_back({r.reactor, usual});
+    else if (r.reactor == driver) loads.push_back({r.reactor, {}});
+  }
   std::ranges::stable_sort(loads, std::greater{}, &reactor_load::busy);
   const nanos all = busy_time_of(loads), busiest = loads.front().busy;
-  if (share_of(all - busiest, drivers_[driver].saturated_for) < config_.worth_moving) return false;
+  if (share_of(all - busiest, elapsed) < config_.worth_moving) return false;
 
-  // A sample ends only with a round of turns. Halving a long round step by step would take long too.
-  const int64_t count = std::max<int64_t>(2, std::min(load.elapsed / config_.window / 2, all / busiest));
+  // Where a round of turns is longer than the samples, halving it step by step would take long too.
+  const int64_t count = std::max<int64_t>(2, std::min(2 * all / elapsed, all / busiest));
   for (const reactor_part& part : equal_parts(loads, static_cast<size_t>(count))) {
     const unsigned first = std::ranges::min(part.reactors);
     if (first == driver) continue;
     for (reactor_index r : part.reactors) move(r, first);
-    drivers_[first].share = share_of(part.busy, drivers_[driver].saturated_for);
+    drivers_[first].share = share_of(part.busy, elapsed);
   }
   return true;
 }
 
 bool driver_policy::gather(nanos now, unsigned driver, const driver_load& load) {
   driver_state& state = drivers_[driver];
-  const auto has_lasted = [&](std::optional<nanos> since) {
+  const auto has_lasted = [&](const std::optional<nanos>& since) {
     return since && now - *since >= config_.gather_after;
   };
+  // A driver without a recent sample has not begun yet, or is held up in a turn.
   const auto fits = [&](const driver_state& other) {
-    return other.reactors > 0 && other.share + state.share < config_.gather_below;
+    return other.reactors > 0 && now - other.sampled_at < config_.gather_after
+           && other.share + state.share < config_.gather_below;
   };
   const auto earlier = std::span(drivers_).first(driver);
   hold_since(state.fits_since, std::ranges::any_of(earlier, fits), now);
   if (!has_lasted(state.fits_since)) return false;
-  // Only a driver that has its reactors takes samples, so the target has arrived.
   const auto target = std::ranges::find_if(
       earlier, [&](const driver_state& other) { return fits(other) && has_lasted(other.light_since); });
   if (target == earlier.end()) return false;

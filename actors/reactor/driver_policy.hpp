@@ -32,7 +32,6 @@ struct driver_policy_config {
   nanos sleep_interval = std::chrono::milliseconds(1);  // ... or, kept from running, when it does
                                                         // not sleep more often than this
   unsigned spread_windows = 4;                   // ... for so many samples in a row
-  nanos spread_after = std::chrono::milliseconds(12);  // ... or for so long, if samples are long
   double worth_moving = 0.08;                    // the least load beside the busiest reactor's
   double gather_below = 0.45;                    // two drivers together, in shares of one
   nanos gather_after = std::chrono::milliseconds(50);  // ... for so long
@@ -41,6 +40,7 @@ struct driver_policy_config {
 struct reactor_load {
   reactor_index reactor;
   nanos busy;
+  bool waits = false;  // it has work, and the driver has not come to it yet
 };
 
 /// What one driver has done since its last sample.
@@ -70,6 +70,7 @@ public:
 private:
   struct driver_state {
     size_t reactors = 0;  // those on their way included
+    nanos sampled_at{};
     double share = 0;     // of its last sample, plus what it has been given since
     unsigned saturated_samples = 0;
     nanos saturated_for{};

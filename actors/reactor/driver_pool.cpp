@@ -186,50 +186,59 @@ void driver_pool::wait_and_turn(driver& d) {
   epoll_event events[events_per_wait];
   const int n = ::epoll_wait(d.outer_fd, events, events_per_wait, timeout);
   d.asleep.store(false);
-  const std::span ready(events, static_cast<size_t>(std::max(n, 0)));
+  turn_round(d, std::span(events, static_cast<size_t>(std::max(n, 0))));
+}
+
+void driver_pool::turn_round(driver& d, std::span<const epoll_event> events) {
   uint64_t sets = 0, sockets = 0;  // a bit per reactor: its set is ready, sockets of it are
-  for (const epoll_event& event : ready) {
+  for (const epoll_event& event : events) {
     const auto [owner, direct] = socket_set::describe(event);
     (direct ? sockets : sets) |= uint64_t{1} << owner;
   }
   const nanos now = steady_now();
-  const auto turn = [](owned_reactor& r, std::span<const epoll_event> of_sockets, bool own_set_ready) {
-    r.it->enter();
-    r.it->turn_shared(of_sockets, own_set_ready);
-    reactor::leave();
-    r.due = r.it->timers().next_deadline();
-  };
-  for (owned_reactor& r : d.owned) {
-    const uint64_t self = uint64_t{1} << r.it->index();
-    if (!((sets | sockets) & self) && !r.it->has_work() && r.due > now) continue;
-    turn(r, sockets & self ? ready : std::span<epoll_event>(), sets & self);
+  // The second pass is for what one reactor has handed to an earlier one, which is in the cache now.
+  for (int pass = 0; pass < 2; ++pass) {
+    uint64_t turned = 0;
+    for (size_t i = 0; i < d.owned.size();) {
+      owned_reactor& r = d.owned[i++];
+      const uint64_t self = uint64_t{1} << r.it->index();
+      if ((turned & self) || (!((sets | sockets) & self) && !r.it->has_work() && r.due > now)) continue;
+      r.it->enter();
+      r.it->turn_shared(sockets & self ? events : events.first(0), sets & self);
+      reactor::leave();
+      r.due = r.it->timers().next_deadline();
+      turned |= self;
+      sets &= ~self;
+      sockets &= ~self;
+      // A round can be long. A reactor that leaves meanwhile finds its events again in its own set.
+      if (r.it->now() - d.sampled_at >= policy_config_.window && rebalance(d, sets | sockets)) i = 0;
+    }
   }
-  // What one of them handed to another that had its turn already is in the cache now.
-  for (owned_reactor& r : d.owned)
-    if (r.it->has_work()) turn(r, {}, false);
 }
 
-void driver_pool::rebalance(driver& d) {
-  if (drivers_.size() == 1) return;
+bool driver_pool::rebalance(driver& d, uint64_t polled) {
+  if (drivers_.size() == 1 || d.owned.empty()) return false;
   const nanos now = steady_now();  // its reactors may not have turned for long
-  if (now - d.sampled_at < policy_config_.window) return;
+  if (now - d.sampled_at < policy_config_.window) return false;
   std::unique_lock lock(policy_mutex_, std::try_to_lock);
-  if (!lock) return;
+  if (!lock) return false;
   d.loads.clear();
-  for (const owned_reactor& r : d.owned) d.loads.push_back({r.it->index(), r.it->take_busy()});
+  for (const owned_reactor& r : d.owned)
+    d.loads.push_back({r.it->index(), r.it->take_busy(), (polled >> r.it->index() & 1) || r.it->has_work()});
   driver_load load{.elapsed = now - std::exchange(d.sampled_at, now), .ran = {}, .sleeps = 0, .reactors = d.loads};
-  // The first busy sample has the usage since the last one; a split by short samples takes several in a row.
+  // The first busy sample has the usage since the last one; a split takes several in a row.
   if (d.owned.size() > 1 && policy_.is_busy(load)) {
     const thread_usage before = std::exchange(d.usage, usage_of_this_thread());
     load.ran = d.usage.ran - before.ran;
     load.sleeps = d.usage.sleeps - before.sleeps;
   }
-  if (!policy_.sample(now, d.index, load)) return;
+  if (!policy_.sample(now, d.index, load)) return false;
   std::vector<unsigned> targets;
   for (const reactor_load& r : d.loads) targets.push_back(policy_.driver_of(r.reactor));
   active_.store(policy_.running(), std::memory_order_relaxed);
   lock.unlock();
   give(d, targets);
+  return true;
 }
 
 } // namespace troupe

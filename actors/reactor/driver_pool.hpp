@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <thread>
 #include <vector>
 
@@ -89,7 +90,10 @@ private:
   void give(driver& from, const std::vector<unsigned>& targets);
   /// After a change of what `d` owns: with one reactor it waits on that one's set.
   void share_sockets(driver& d);
-  void rebalance(driver& d);
+  void turn_round(driver& d, std::span<const epoll_event> events);
+  /// Takes a sample if one is due, and returns whether reactors have left. `polled` has a bit for each
+  /// reactor with events that it has not heard yet.
+  bool rebalance(driver& d, uint64_t polled = 0);
   void wake(driver& d);
 
   failure_listener on_failure_;

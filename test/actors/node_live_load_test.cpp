@@ -102,7 +102,7 @@ TEST_CASE("live node: reactors move to further drivers under load and come home 
     bool spread = false;
     std::atomic<bool> seen{false};
     uint64_t wrong = s.run([&](uint64_t number) {
-      if (n.it.active_drivers() > 1) seen = true;
+      if (n.it.active_drivers() > std::max(1u, reactors / 4)) seen = true;
       bool late = std::chrono::steady_clock::now() > until;
       return !late && (!seen || number < 2000 / s.publishers.size());
     });

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 #include <numeric>
+#include <optional>
 #include <random>
 #include <utility>
 
@@ -17,7 +18,7 @@ namespace {
 /// A policy, its clock and its drivers. A load is what each reactor asks for, in shares of one driver; the
 /// reactors of an overloaded driver all get the same part of that.
 struct virtual_load {
-  explicit virtual_load(unsigned reactors) : policy(reactors, config), count(reactors), sampled_at(reactors, now) {}
+  explicit virtual_load(unsigned reactors) : policy(reactors, config), count(reactors) {}
 
   std::vector<reactor_index> reactors_of(unsigned driver) const {
     std::vector<reactor_index> found;
@@ -30,13 +31,13 @@ struct virtual_load {
     std::vector<std::vector<reactor_index>> owned(count);
     for (reactor_index r = 0; r < count; ++r) owned[policy.driver_of(r)].push_back(r);
     for (unsigned driver = 0; driver < count; ++driver) {
-      if (owned[driver].empty()) sampled_at[driver] = now;
-      else if (owned[driver].front() != driver) FAIL("driver " << driver << " begins with another reactor");
-      else if (now - sampled_at[driver] >= turn * owned[driver].size()) sample(driver, owned[driver], shares);
+      if (owned[driver].empty() || driver == stuck) continue;
+      if (owned[driver].front() != driver) FAIL("driver " << driver << " begins with another reactor");
+      sample(driver, owned[driver], shares);
     }
   }
   void sample(unsigned driver, const std::vector<reactor_index>& owned, const std::vector<double>& shares) {
-    const nanos elapsed = now - std::exchange(sampled_at[driver], now);
+    const nanos elapsed = config.window;
     double asked = 0;
     for (reactor_index r : owned) asked += shares[r];
     std::vector<reactor_load> loads;
@@ -66,10 +67,9 @@ struct virtual_load {
   driver_policy policy;
   unsigned count;
   nanos now = 1s;
-  std::vector<nanos> sampled_at;
   nanos ran = config.window;  // in each sample
   int64_t sleeps = 0;
-  nanos turn{};  // of each reactor; a driver takes a sample after a round of them
+  std::optional<unsigned> stuck;  // a driver that takes no samples
   unsigned moves = 0;
 };
 
@@ -151,11 +151,30 @@ TEST_CASE("driver policy: equal shares start a second driver at every number of 
 }
 
 TEST_CASE("driver policy: long rounds of turns spread within 100 ms too", "[reactor][policy]") {
-  const auto [reactors, turn] = GENERATE(table<unsigned, nanos>({{4, 10ms}, {16, 3ms}, {62, 1ms}, {128, 400us}}));
+  const auto [reactors, turn] = GENERATE(table<unsigned, nanos>({{4, 10ms}, {16, 3ms}, {62, 1ms}, {62, 4ms}, {128, 400us}}));
   virtual_load load(reactors);
-  load.turn = turn;
-  load.run(100ms, std::vector<double>(reactors, 1.0));
+  // Each driver turns its reactors one by one, and all of them always have work. The first sample has a sleep in it.
+  const nanos elapsed = turn * ((load.config.window + turn - 1ns) / turn);
+  std::vector<size_t> next(reactors, 0);
+  for (nanos passed = elapsed; passed <= 100ms; passed += elapsed) {
+    std::vector<std::vector<reactor_load>> loads(reactors);
+    for (reactor_index r = 0; r < reactors; ++r) loads[load.policy.driver_of(r)].push_back({r, {}, true});
+    for (unsigned driver = 0; driver < reactors; ++driver) {
+      if (loads[driver].empty()) continue;
+      for (nanos done{}; done < elapsed; done += turn) loads[driver][next[driver]++ % loads[driver].size()].busy += turn;
+      load.policy.sample(passed, driver, {.elapsed = passed == elapsed ? 1s : elapsed, .ran = elapsed, .sleeps = 0, .reactors = loads[driver]});
+    }
+  }
   CHECK(load.policy.running() == reactors);
+}
+
+TEST_CASE("driver policy: no driver joins one that is held up in a turn", "[reactor][policy]") {
+  virtual_load load(2);
+  load.run(100ms, {0.5, 0.5});
+  load.run(100ms, {0.1, 0.5});
+  load.stuck = 0;
+  load.run(1s, {0.1, 0.1});
+  CHECK(load.away() == 1);
 }
 
 TEST_CASE("driver policy: each burst spreads within 100 ms, wherever the last one has left the reactors",
