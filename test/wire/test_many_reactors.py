@@ -1,10 +1,17 @@
 """With many reactors an account is only where it is used, and works as with few."""
 
+import contextlib
 import json
 import re
+import signal
+import socket
+import threading
 
-from harness import WireCase, msg, pub, wait_until
+from harness import WireCase, free_port, msg, pub, wait_until
+from harness.balancer import Balancer
 from harness.jetstream import Asker
+from harness.reload_case import troupe_only
+from harness.replica_case import ON, Caller, ReplicaCase
 from harness.server import Server, is_troupe, server_binary
 
 REACTORS = 16
@@ -67,3 +74,68 @@ class ManyReactors(WireCase):
         self.assertGreater(cached(), 100)
         wait_until(lambda: cached() == 0, "an empty cache", 40)
         c.send("SUB s.1 1\r\n").send(pub("s.1", "x")).expect(msg("s.1", 1, "x"))
+
+
+class OneWayLine(Balancer):
+    """Holds back what the listening side sends, while `is_open` is not set."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.is_open = threading.Event()
+        self.is_open.set()
+
+    def _carry(self, source: socket.socket, sink: socket.socket) -> None:
+        is_back = sink.getsockname()[1] == self.port
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                if is_back:
+                    self.is_open.wait()
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_RDWR)
+
+
+@troupe_only
+class InClusters(ReplicaCase):
+    def test_a_plain_node_turns_away_from_a_silent_one_in_an_account_on_any_reactor(self) -> None:
+        nodes = self.form(ON + CONFIG)
+        self.assertNotIn("0", shards(nodes[0].server))
+        plain = self.server_with(CONFIG.replace("jetstream: enabled, ", "")
+                                 + f'cluster {{ name: west, listen: "127.0.0.1:-1", routes: ["{nodes[0].url}"] }}')
+        a = Caller(self, plain)
+        wait_until(lambda: len({route["remote_name"] for route in plain.json("/routez")["routes"]}) == 3, "its routes")
+        silent = self.others(self.named(nodes[0].meta()["leader"]))[0]
+
+        def draws_requests() -> bool:
+            Caller(self, silent.server).insist("$JS.API.INFO")  # a new shard raises its weight
+            before = silent.server.json("/jsz")["api"]["total"]
+            a.insist("$JS.API.INFO")
+            return silent.server.json("/jsz")["api"]["total"] > before
+
+        def is_answered() -> bool:
+            return any(b'"streams"' in op for op in a.c.send(pub("$JS.API.INFO", "", f"{a.inbox}.late")).read_to_fence())
+
+        wait_until(draws_requests, "requests at the follower")
+        silent.server.signal(signal.SIGSTOP)
+        wait_until(is_answered, "an answer of another node")
+
+    def test_the_first_request_of_a_reactor_is_answered_before_its_interest_has_crossed_a_gateway(self) -> None:
+        line, ports = self.enterContext(OneWayLine()), {"west": free_port(), "east": free_port()}
+        self.addCleanup(line.is_open.set)
+        line.serve(ports["east"])
+        dialed = {**ports, "east": line.port}
+        remotes = ", ".join(f'{{name: {name}, url: "nats://127.0.0.1:{port}"}}' for name, port in dialed.items())
+        west, east = (self.server_with(
+            f'{ON}{CONFIG}cluster {{ name: {name}, listen: "127.0.0.1:-1" }}\n'
+            f'gateway {{ name: {name}, listen: "127.0.0.1:{port}", advertise: "127.0.0.1:{dialed[name]}", gateways: [{remotes}] }}\n', name)
+            for name, port in ports.items())
+        wait_until(lambda: all(one.http("/healthz")[0] == 200 and one.json("/jsz")["meta_cluster"].get("leader") for one in (west, east)),
+                   "one cluster", 30)
+        a = Caller(self, west)
+        wait_until(lambda: "config" in a.insist("$JS.API.STREAM.CREATE.S", {"name": "S", "placement": {"cluster": "west"}}), "the stream")
+        wait_until(lambda b=Caller(self, east): "config" in b.insist("$JS.API.STREAM.INFO.S"), "its info in the east")
+        line.is_open.clear()
+        before = shards(east)
+        for _ in range(4):
+            self.assertEqual(Caller(self, east).api("STREAM.INFO.S")["config"]["name"], "S")
+        self.assertGreater(shards(east), before)
+        line.is_open.set()

@@ -159,9 +159,6 @@ class Links(ReplicaCase):
         self.assertEqual(seqs(Reader(self, far).pull(api=api, batch=2).take(2)), [1, 2])
         return a
 
-    def server_with(self, config: str) -> Server:
-        return self.enterContext(Server("-n", "far", "-sd", self.folder(), config=config, monitor=True))
-
     def test_a_plain_node_turns_away_from_a_silent_one(self) -> None:
         nodes = self.form()
         plain = self.server_with(f'cluster {{ name: west, listen: "127.0.0.1:-1", routes: ["{nodes[0].url}"] }}')

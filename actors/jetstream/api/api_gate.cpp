@@ -104,12 +104,17 @@ void api_gate::subscribe(served_account& served) {
   if (is_clustered() && (served.counters || in.is_system())
       && !std::exchange(served.takes_forwarded, true)) {
     const raft::node_id self = front_.identity().node;
-    if (in.home() == home_.index())
-      keep(shard.subscribe_private(this, forward_subject(self), {}, in.name()));
-    keep(shard.subscribe_private(this, answer_subject(self, home_.index(), "*"), {}, in.name()));
+    // The home has a shard from the start. It asks for the answers to all reactors, since the
+    // interest of a new shard could reach another cluster later than its first request.
+    const bool is_home = in.home() == home_.index();
+    if (is_home) keep(shard.subscribe_private(this, forward_subject(self), {}, in.name()));
+    const std::string answers =
+        is_home ? answers_filter(self) : answer_subject(self, home_.index(), "*");
+    keep(shard.subscribe_private(this, answers, {}, in.name()));
   }
-  if (!std::exchange(served.is_subscribed, true))
-    std::ranges::for_each(subscribe_to_api(served), keep);
+  if (std::exchange(served.is_subscribed, true)) return;
+  std::ranges::for_each(subscribe_to_api(served), keep);
+  weigh(served, extra_weight_in(served));
 }
 
 std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_account& served) {
@@ -129,8 +134,13 @@ std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_acco
 }
 
 void api_gate::set_extra_weight(std::size_t weight) {
+  extra_weight_ = weight;
   for (auto& [name, served] : accounts_)
-    if (served.is_subscribed && !served.defers_to_leaf) weigh(served, weight);
+    if (served.is_subscribed) weigh(served, extra_weight_in(served));
+}
+
+std::size_t api_gate::extra_weight_in(const served_account& served) const {
+  return served.account->home() == home_.index() && !served.defers_to_leaf ? extra_weight_ : 0;
 }
 
 void api_gate::weigh(served_account& in, std::size_t extra) {
@@ -233,7 +243,7 @@ bool api_gate::deliver(routing::subscription& sub, const routing::message& m) {
     route.requester = remember_requester(in.name(), m);
   if (is_served_elsewhere(served, m)) return false;
   ++sub.delivered;
-  if (!is_clustered() && is_served_by_stream(what.call)
+  if (!is_clustered() && served.counters && is_served_by_stream(what.call)
       && passes_on(served, in.name(), what.stream))
     return false;
   take_request(served, m, std::move(route));
@@ -338,9 +348,11 @@ bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_requ
   const auto number = front_.with_awaited(
       [&](awaited_answers& all) { return all.add(request, to, start, home_.now(), &in); });
   if (!number) return false;
-  const std::string reply =
-      answer_subject(front_.identity().node, front_.gate_of(request->producer).home().index(),
-                     std::to_string(*number));
+  // The client's reactor need not have a shard of the system account.
+  reactor_index back = front_.gate_of(request->producer).home().index();
+  if (const auto* shard = in.shard_if_any(back); shard == nullptr || !shard->is_open())
+    back = in.home();
+  const std::string reply = answer_subject(front_.identity().node, back, std::to_string(*number));
   if (has_interest(in, reply) && client().publish(in, {subject, reply, {}, body, true}))
     return true;
   front_.with_awaited([&](awaited_answers& all) { all.take(*number, &in); });
@@ -349,6 +361,8 @@ bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_requ
 
 /// The node that has made the answer has counted and audited it.
 bool api_gate::take_answer(const served_account& in, const routing::message& m) {
+  if (!m.subject.starts_with(answer_subject(front_.identity().node, home_.index(), {})))
+    return false;
   const std::string_view token = m.subject.substr(m.subject.rfind('.') + 1);
   std::uint64_t number = 0;
   std::from_chars(token.data(), token.data() + token.size(), number);

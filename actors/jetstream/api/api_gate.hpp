@@ -62,8 +62,9 @@ public:
   void serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters);
   void forget(const std::string& account);
   void close();
-  /// Joins the API's queue group so many more times in each account. A server without a gate sends
-  /// requests to the one whose weight grew last, even while that one is silent.
+  /// Joins the API's queue group so many more times in each account whose home is this reactor. A
+  /// server without a gate sends requests to the one whose weight grew last, even while that one is
+  /// silent.
   void set_extra_weight(std::size_t weight);
   /// Releases `token` when this turn's interest has left for the other reactors.
   void hold_until_turn_end(std::shared_ptr<void> token);
@@ -136,6 +137,7 @@ private:
   bool is_clustered() const;
   bool is_served_elsewhere(const served_account& served, const routing::message& m) const;
   std::vector<routing::subscription*> subscribe_to_api(const served_account& served);
+  std::size_t extra_weight_in(const served_account& served) const;
   void weigh(served_account& in, std::size_t extra);
   bool take_forwarded(const served_account& in, const routing::message& m);
   bool take_detoured(const served_account& system, const routing::message& m);
@@ -163,6 +165,7 @@ private:
   std::shared_ptr<api_front> until_turn_end_; // the reactor knows hooks by their address
   returned_answers returned_{*this};
   std::shared_ptr<revocation_client> revocations_; // from their first use on
+  std::size_t extra_weight_ = 0;
   nuid ids_;
   std::uint64_t refused_ = 0; // since the last warning
   nanos warn_again_{};

@@ -477,9 +477,7 @@ void meta_actor::attract_requests() {
     for (const raft::node_id voter : meta_->member().members().voters)
       if (voter != context_.port.self() && !context_.port.is_up(voter)) ++down;
   if (std::exchange(extra_weight_, down) != down)
-    setup_.front->gate_at(home().index()).post([down](api_gate& gate) {
-      gate.set_extra_weight(down);
-    });
+    setup_.front->post_to_all_gates([down](api_gate& gate) { gate.set_extra_weight(down); }, {});
 }
 
 std::vector<cluster_member> meta_actor::members() const {

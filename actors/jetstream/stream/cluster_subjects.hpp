@@ -24,6 +24,10 @@ inline std::string answer_subject(raft::node_id node, unsigned reactor, std::str
   return std::string(answer_prefix) + raft::to_text(node) + '.' + std::to_string(reactor) + '.'
          + std::string(number);
 }
+/// Matches the answer subjects of all reactors of the node.
+inline std::string answers_filter(raft::node_id node) {
+  return std::string(answer_prefix) + raft::to_text(node) + ".*.*";
+}
 /// The only private subjects that an answer may go to.
 inline bool is_answer_subject(std::string_view subject) {
   return is_private_subject(subject) && subject.starts_with(answer_prefix);

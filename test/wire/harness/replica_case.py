@@ -80,6 +80,10 @@ class ReplicaCase(StreamCase):
         self.cluster.start()
         return nodes
 
+    def server_with(self, config: str, name: str = "far") -> Server:
+        """A server beside the cluster."""
+        return self.enterContext(Server("-n", name, "-sd", self.folder(), config=config, monitor=True))
+
     def at(self, node: Node) -> Caller:
         if node.server not in self._callers:
             self._callers[node.server] = Caller(self, node.server, **self.login)
