@@ -399,6 +399,22 @@ TEST_CASE("interest sweep: a published wildcard does not stand for other subject
   CHECK(b.pull(*b.set->find("w"), 10).size() == 3);
 }
 
+TEST_CASE("interest sweep: an acked message goes from behind a pending one") {
+  search_bench b(retention_policy::interest);
+  b.create("C", R"("filter_subject":"k.>")");
+  b.create("visitor", R"("filter_subject":"k.*")");
+  for (int i = 0; i < 3; ++i)
+    b.publish("k.a");
+  consumer_core& worker = *b.set->find("C");
+  REQUIRE(b.pull(worker, 2).size() == 2);
+  REQUIRE(worker.on_ack("$JS.ACK.S.C.1.2.2.1.0", "reply", "", b.f.now) != ack_outcome::needs_read);
+  REQUIRE(b.f.messages() == 3);
+  REQUIRE(b.set->remove("visitor"));
+  clean_all(b);
+  CHECK_FALSE(b.store().contains(stream_seq{2}));
+  CHECK(b.f.messages() == 2);
+}
+
 TEST_CASE("interest sweep: just the messages stay that a consumer needs") {
   const std::array<std::string, 6> filters{">", "k.>", "k.0.*", "k.1.*", "k.*.7", "k.2.3"};
   for (int seed = 0; seed < std::max(10, troupe::test::rounds(20)); ++seed) {
