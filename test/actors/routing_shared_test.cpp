@@ -80,6 +80,25 @@ TEST_CASE("shared interest: a reader sees each commit whole, and at once", "[rou
   CHECK(wrong == 0);
 }
 
+TEST_CASE("shared interest: a writer waits for a view, and no reader for it", "[routing][shared]") {
+  const shared_table all;
+  shard_core other = all.shard(1);
+  std::atomic<bool> has_returned{false};
+  std::jthread writer;
+  const shared_interest::view held(*all.table, all.table->add_reader());
+  writer = std::jthread([&] {
+    all.commit(2, {{"a", "", 1}});
+    has_returned = true;
+  });
+  while (all.table->version() == held.version())
+    std::this_thread::yield();
+  CHECK(other.has_interest("a"));
+  for (int turn = 0; turn < 200 && !has_returned; ++turn)
+    std::this_thread::yield();
+  CHECK(!has_returned);
+  CHECK(held->changes == 0);
+}
+
 TEST_CASE("shared interest: a change voids only its results, unless it is long ago",
           "[routing][shared]") {
   const shared_table all;
