@@ -13,6 +13,7 @@ struct watcher_bench : consumer_bench {
     reopen();
     config.ack = ack_policy::none;
     config.mem_storage = true;
+    config.num_replicas = 1;
     config.deliver_subject = "inbox";
   }
   void watch() {
@@ -55,6 +56,7 @@ TEST_CASE_METHOD(watcher_bench, "watcher: few deliveries are logged") {
 TEST_CASE_METHOD(watcher_bench, "watcher: other consumers log each delivery") {
   SECTION("durable") { config.durable_name = "C"; }
   SECTION("on disk") { config.mem_storage = false; }
+  SECTION("with the replicas of its stream") { config.num_replicas = 0; }
   SECTION("of a mirror") { config.direct = true; }
   watch();
   CHECK(deliver(10, 100ms) == 10);

@@ -32,8 +32,8 @@ bool consumer_core::has_most_pending() const {
 }
 
 bool consumer_core::is_watcher() const {
-  return config_.ack == ack_policy::none && config_.mem_storage && host_.settings.logs_all
-         && !config_.is_durable() && !config_.direct;
+  return config_.ack == ack_policy::none && config_.mem_storage && config_.num_replicas == 1
+         && host_.settings.logs_all && !config_.is_durable() && !config_.direct;
 }
 
 void consumer_core::save_position() {
