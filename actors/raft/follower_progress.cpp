@@ -286,7 +286,9 @@ void follower_progress::flush(member_context& context, const leader_facts& facts
   } else if (now >= commit_at_) {
     send(context, next_append(context, facts));
   } else if (log.committed() > sent_commit_ && !is_probing_) {
-    commit_at_ = std::min(commit_at_, now + context.commit_notice_delay);
+    const core_time delay =
+        sent_commit_ < first_ ? min_commit_notice_delay : context.commit_notice_delay;
+    commit_at_ = std::min(commit_at_, now + delay);
   }
 }
 

@@ -24,7 +24,7 @@ struct leader_facts {
 class follower_progress {
 public:
   /// Assumes that the follower has the entries before `next`.
-  follower_progress(node_id node, log_index next) : node_(node), next_(next) {}
+  follower_progress(node_id node, log_index next) : node_(node), next_(next), first_(next) {}
 
   node_id node() const { return node_; }
   log_index acked() const { return acked_; }
@@ -83,6 +83,7 @@ private:
   node_id node_;
   incarnation start_{}; // none until it is heard
   log_index next_, acked_{}, sent_commit_{}, doubt_ends_at_{};
+  log_index first_; // its commit tells the follower that this leader serves
   std::uint64_t round_ = 0, sent_round_ = 0, silent_beats_ = 0;
   std::vector<sent_append> unacked_;
   std::uint64_t unacked_weight_ = 0;

@@ -85,12 +85,13 @@ TEST_CASE("raft batches: a group waits longer on a busy route, and repeats less"
   };
   group.publish(1, 900ms);
   CHECK((is_busy ? sent == 1 : sent > 3));
-  group.run(20s);
+  group.run(6s);
   CHECK(is_led() == is_busy);
   CHECK(group.one.log().term() == term);
-  group.run(30s);
-  CHECK(group.leader() == 0);
+  group.run(6s);
   CHECK(group[2].core->leader() == node_id{});
+  group.run(4s);
+  CHECK(group.leader() == 0);
 }
 
 TEST_CASE("raft batches: a delayed commit index goes with the next append", "[raft]") {
