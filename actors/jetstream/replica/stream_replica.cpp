@@ -210,8 +210,13 @@ void stream_replica::follow() {
   if (!follower_) return repair_.mend();
   follower_->set_blocked(room_.decided().is_blocked());
   // A start republishes the messages that the files lack, and a change of peers checks the files.
+  // Only the files prove a commit against a fork, which a voter without the entry makes possible.
+  const auto is_up = [this](raft::node_id node) {
+    return node == member_.self() || port_.is_up(node);
+  };
   follower_->set_urgent(reluctance() > raft::reluctance::slow_disk || s_.setup.place.wish
-                        || s_.core.config().republish);
+                        || s_.core.config().republish
+                        || !std::ranges::all_of(member_.members().voters, is_up));
   // The followers would not write the entries sooner, and their gets ask for the commit index.
   member_.delay_commit_notices(follower_->write_delay() - deferral_limits::min_write_delay);
   if (const auto ok = leader_ ? result<void>() : catch_up(); !ok) {

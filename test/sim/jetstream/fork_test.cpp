@@ -114,7 +114,7 @@ private:
 
   void outrun_logs() {
     publish(stream_, 6);
-    world_.run_until(world_.time + lag_of_files(world_));
+    world_.run_until(world_.time + 1500ms);
     publish(busy_, 10 * world_.hosts[0].sizes.log_part_bytes / 512);
   }
 
