@@ -26,10 +26,15 @@ std::string page_context(std::string_view identity, uint32_t offset) {
 
 /// The place of a message among all; their number if there is none.
 size_t find_message(std::span<const summary_message> all, uint64_t distance) {
-  if (distance < all.size() && all[distance].distance == distance) return distance;
-  const auto at = std::ranges::lower_bound(all, distance, {}, &summary_message::distance);
-  return at != all.end() && at->distance == distance ? static_cast<size_t>(at - all.begin())
-                                                     : all.size();
+  if (all.empty() || distance > all.back().distance) return all.size();
+  // Each gap before the message puts it one place earlier.
+  const uint64_t gaps = uint64_t{all.back().distance} + 1 - all.size();
+  const size_t first = distance - std::min(distance, gaps);
+  const auto near = all.subspan(first, std::min<uint64_t>(distance + 1, all.size()) - first);
+  const auto at = std::ranges::lower_bound(near, distance, {}, &summary_message::distance);
+  return at != near.end() && at->distance == distance
+             ? first + static_cast<size_t>(at - near.begin())
+             : all.size();
 }
 
 void put_place(std::string& out, page_place place) {
