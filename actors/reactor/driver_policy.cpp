@@ -40,7 +40,8 @@ void hold_since(std::optional<nanos>& since, bool holds, nanos now) {
 } // namespace
 
 driver_policy::driver_policy(unsigned reactors, driver_policy_config config)
-    : config_(config), drivers_(reactors), driver_of_(reactors, 0), busy_(reactors) {
+    : config_(config), drivers_(reactors), driver_of_(reactors, 0), busy_(reactors),
+      has_waited_(reactors) {
   drivers_[0].reactors = reactors;
 }
 
@@ -55,13 +56,15 @@ bool driver_policy::sample(nanos now, unsigned driver, const driver_load& load) 
     return gather(now, driver, load);
   }
   state.fits_since.reset();
-  if (state.saturated_samples++ == 0) {
-    state.saturated_for = {};
-    for (const reactor_load& r : load.reactors) busy_[r.reactor] = {};
+  const bool is_first = state.saturated_samples++ == 0;
+  state.saturated_for = (is_first ? nanos{} : state.saturated_for) + load.elapsed;
+  for (const reactor_load& r : load.reactors) {
+    busy_[r.reactor] = (is_first ? nanos{} : busy_[r.reactor]) + r.busy;
+    has_waited_[r.reactor] = (is_first || has_waited_[r.reactor]) && r.waits;
   }
-  state.saturated_for += load.elapsed;
-  for (const reactor_load& r : load.reactors) busy_[r.reactor] += r.busy;
-  if (state.saturated_samples < config_.spread_windows) return false;
+  if (state.saturated_samples < config_.spread_windows
+      && (is_first || state.saturated_for < config_.spread_after))
+    return false;
   state.saturated_samples = 0;
   return spread(driver, load);
 }
@@ -84,7 +87,7 @@ bool driver_policy::spread(unsigned driver, const driver_load& load) {
   std::vector<reactor_load> loads;
   for (const reactor_load& r : load.reactors) {
     if (has_worked(r)) loads.push_back({r.reactor, busy_[r.reactor]});
-    else if (r.waits) loads.push_back({r.reactor, usual});
+    else if (has_waited_[r.reactor]) loads.push_back({r.reactor, usual});
     else if (r.reactor == driver) loads.push_back({r.reactor, {}});
   }
   std::ranges::stable_sort(loads, std::greater{}, &reactor_load::busy);

@@ -32,6 +32,7 @@ struct driver_policy_config {
   nanos sleep_interval = std::chrono::milliseconds(1);  // ... or, kept from running, when it does
                                                         // not sleep more often than this
   unsigned spread_windows = 4;                   // ... for so many samples in a row
+  nanos spread_after = std::chrono::milliseconds(40);  // ... or for so long, in two or more
   double worth_moving = 0.08;                    // the least load beside the busiest reactor's
   double gather_below = 0.45;                    // two drivers together, in shares of one
   nanos gather_after = std::chrono::milliseconds(50);  // ... for so long
@@ -86,7 +87,9 @@ private:
   driver_policy_config config_;
   std::vector<driver_state> drivers_;
   std::vector<unsigned> driver_of_;
-  std::vector<nanos> busy_;  // by reactor, since its driver has been saturated
+  // By reactor, since its driver has been saturated:
+  std::vector<nanos> busy_;
+  std::vector<bool> has_waited_;  // at each sample
   unsigned running_ = 1;
 };
 

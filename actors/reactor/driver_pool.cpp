@@ -211,7 +211,8 @@ void driver_pool::turn_round(driver& d, std::span<const epoll_event> events) {
       sets &= ~self;
       sockets &= ~self;
       // A round can be long. A reactor that leaves meanwhile finds its events again in its own set.
-      if (r.it->now() - d.sampled_at >= policy_config_.window && rebalance(d, sets | sockets)) i = 0;
+      const bool may_be_due = (sets | sockets) != 0 || r.it->now() - d.sampled_at >= policy_config_.window;
+      if (may_be_due && rebalance(d, sets | sockets)) i = 0;
     }
   }
 }

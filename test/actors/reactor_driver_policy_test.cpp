@@ -151,7 +151,7 @@ TEST_CASE("driver policy: equal shares start a second driver at every number of 
 }
 
 TEST_CASE("driver policy: long rounds of turns spread within 100 ms too", "[reactor][policy]") {
-  const auto [reactors, turn] = GENERATE(table<unsigned, nanos>({{4, 10ms}, {16, 3ms}, {62, 1ms}, {62, 4ms}, {128, 400us}}));
+  const auto [reactors, turn] = GENERATE(table<unsigned, nanos>({{2, 30ms}, {4, 10ms}, {16, 3ms}, {62, 1ms}, {62, 4ms}, {128, 400us}}));
   virtual_load load(reactors);
   // Each driver turns its reactors one by one, and all of them always have work. The first sample has a sleep in it.
   const nanos elapsed = turn * ((load.config.window + turn - 1ns) / turn);
@@ -166,6 +166,16 @@ TEST_CASE("driver policy: long rounds of turns spread within 100 ms too", "[reac
     }
   }
   CHECK(load.policy.running() == reactors);
+}
+
+TEST_CASE("driver policy: reactors that have only just been woken are not worth a driver", "[reactor][policy]") {
+  virtual_load load(64);
+  for (int i = 1; i <= 40; ++i) {
+    std::vector<reactor_load> loads{{0, 2ms}};
+    for (reactor_index r = 1; r < 64; ++r) loads.push_back({r, {}, i % 4 == 0});
+    load.policy.sample(i * 2ms, 0, {.elapsed = 2ms, .ran = 2ms, .sleeps = 0, .reactors = loads});
+  }
+  CHECK(load.policy.running() == 1);
 }
 
 TEST_CASE("driver policy: no driver joins one that is held up in a turn", "[reactor][policy]") {
