@@ -350,8 +350,7 @@ bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_requ
   if (!number) return false;
   // The client's reactor need not have a shard of the system account.
   reactor_index back = front_.gate_of(request->producer).home().index();
-  if (const auto* shard = in.shard_if_any(back); shard == nullptr || !shard->is_open())
-    back = in.home();
+  if (is_detour || in.shard_if_any(back) == nullptr) back = in.home();
   const std::string reply = answer_subject(front_.identity().node, back, std::to_string(*number));
   if (has_interest(in, reply) && client().publish(in, {subject, reply, {}, body, true}))
     return true;

@@ -104,7 +104,7 @@ private:
   restart_budget restarts_{meta_restarts, std::chrono::minutes(1)};
   std::string failure_, last_failure_;
   std::tuple<raft::node_id, bool, std::size_t, bool> reported_; // changes are reported at once
-  std::size_t extra_weight_ = 0;                                // of the gate on this reactor
+  std::size_t extra_weight_ = 0;                                // of the gates
   nanos survey_at_{}, open_at_{}, warn_at_{};
   bool is_awake_ = false, is_opening_ = false, is_forced_ = false;
   std::shared_ptr<void> alive_ = std::make_shared<char>();
