@@ -16,7 +16,7 @@ from harness import Server, pub
 from harness.bulk import BulkClient
 
 Work = Callable[[], float]  # returns how many units it has done
-WATCHER = {"deliver_policy": "last_per_subject", "ack_policy": "none", "mem_storage": True}
+WATCHER = {"deliver_policy": "last_per_subject", "ack_policy": "none", "mem_storage": True, "num_replicas": 1}
 SLOW_WORKER_SECONDS = 5
 
 
