@@ -383,14 +383,14 @@ TEST_CASE("ids: an unconfirmed clock lets the store forget only after its own st
   core.clock().set_trust(clock_trust::unverified);
   core.store().skip(1, 1);
   core.add_id("followed", stream_seq{1}, 1);
-  core.tidy(day);
+  REQUIRE_FALSE(core.tidy(day));
   CHECK(core.store().ids().ledger().forgotten() == stream_seq{});
   incoming_message own(message_origin::client, "a", {}, {});
   own.said.msg_id = "own";
   own.is_wanted = false;
   held_answers none;
   core.append(own, day, none);
-  core.tidy(2 * day);
+  REQUIRE_FALSE(core.tidy(2 * day));
   CHECK(core.store().ids().ledger().forgotten() == stream_seq{2});
 }
 
