@@ -180,12 +180,13 @@ void port_actor::send_control(peer_flow& to, envelope_kind kind, std::size_t cha
 }
 
 envelope port_actor::envelope_for(const peer_flow& to) const {
+  // Without a domain this node has its own level, which an older peer could not read in an ack.
   return {.reactor = home().index(),
           .domain = view_->domain,
           .sender = self(),
           .sender_start = network_->start,
           .receiver_start = to.gauges->start,
-          .level = level()};
+          .level = view_->domain == domain_id{} ? first_level : level()};
 }
 
 // -- receiving ------------------------------------------------------------------------------------
