@@ -101,7 +101,7 @@ TEST_CASE("raft batches: a delayed commit index goes with the next append", "[ra
   group.publish(1, 300ms);
   const std::size_t before = group.messages;
   group.publish(10, 300ms);
-  CHECK(group.messages - before == 10 * 4);
+  CHECK(group.messages - before == 10 * 4 + 2); // each follower answers the beat that counts
   CHECK(group[2].log().committed() < group.one.log().committed());
   group.run(210ms);
   CHECK(group[2].log().committed() == group.one.log().committed());
