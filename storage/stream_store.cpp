@@ -144,7 +144,7 @@ std::function<result<void>()> stream_store::prefetch(stream_seq sequence) const 
   return [fetch_pages = pages_.take_misses(), locate = std::move(locate), files = files_,
           is_withheld = is_page_withheld_]() -> result<void> {
     if (is_withheld) *is_withheld = false;
-    const result<void> fetched = fetch_pages();
+    result<void> fetched = fetch_pages();
     if (!fetched && files->on_read_failure) files->on_read_failure(fetched.error());
     if (!fetched) return fetched;
     const result<place> where = locate();

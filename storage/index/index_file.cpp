@@ -129,7 +129,7 @@ result<void> index_file::fetch(const stream_files& files, const page_request& re
 
 result<page_ptr> index_file::own_slots(const stream_files& files, stream_seq message) const {
   const uint64_t distance = message - segment_.header.first;
-  const auto directory = cached_or_read(files, {page_kind::slot_directory, head_.slot_directory});
+  auto directory = cached_or_read(files, {page_kind::slot_directory, head_.slot_directory});
   if (!directory) return directory;
   const index_page::child* const child = slots_child(**directory, distance);
   if (child == nullptr) return page_ptr{};

@@ -69,7 +69,9 @@ class run_walk {
 public:
   /// The subjects of a walk: those in some ranges that match the filters, if there are any.
   struct scope {
+    // NOLINTNEXTLINE(google-explicit-constructor)
     scope(const subject_filters& all) : ranges(all.ranges()), filters(&all) {}
+    // NOLINTNEXTLINE(google-explicit-constructor)
     scope(const subject_filters::range& only) : ranges(&only, 1) {}
     std::span<const subject_filters::range> ranges;
     const subject_filters* filters = nullptr;

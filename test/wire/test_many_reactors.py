@@ -130,9 +130,9 @@ class InClusters(ReplicaCase):
             for name, port in ports.items())
         wait_until(lambda: all(one.http("/healthz")[0] == 200 and one.json("/jsz")["meta_cluster"].get("leader") for one in (west, east)),
                    "one cluster", 30)
-        a = Caller(self, west)
+        a, b = Caller(self, west), Caller(self, east)
         wait_until(lambda: "config" in a.insist("$JS.API.STREAM.CREATE.S", {"name": "S", "placement": {"cluster": "west"}}), "the stream")
-        wait_until(lambda b=Caller(self, east): "config" in b.insist("$JS.API.STREAM.INFO.S"), "its info in the east")
+        wait_until(lambda: "config" in b.insist("$JS.API.STREAM.INFO.S"), "its info in the east")
         line.is_open.clear()
         before = shards(east)
         for _ in range(4):
