@@ -145,7 +145,8 @@ void message_count::on_append(stream_seq sequence, std::string_view subject) {
 
 void message_count::on_remove(stream_seq sequence, std::string_view subject) {
   if (paged_) return paged_->on_remove(sequence, subject);
-  if (walk_.has_visited(subject, sequence)) --earlier_;
+  // No chain has a paged message, so the walk has not visited it.
+  if (sequence >= resident_from_ && walk_.has_visited(subject, sequence)) --earlier_;
   else if (sequence >= from_ && walk_.has_passed(subject)) --messages_;
   if (scan_ && scan_->has_passed(sequence)) --scanned_;
 }
