@@ -38,7 +38,7 @@ void copy_bytes(char* to, std::string_view bytes) {
 size_t place_of(std::string_view subject) {
   uint64_t end = 0;
   const size_t n = std::min<size_t>(subject.size(), 8);
-  std::memcpy(&end, subject.data() + subject.size() - n, n);
+  if (n > 0) std::memcpy(&end, subject.data() + subject.size() - n, n);
   return ((end + subject.size()) * 0x9e3779b97f4a7c15) >> 58;
 }
 

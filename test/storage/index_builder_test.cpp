@@ -95,7 +95,7 @@ TEST_CASE("index builder: batches of any size give each subject its messages") {
       REQUIRE(built.index.unlinked_bridges() == 0);
     }
   }
-  CHECK(asked_again > 100);
+  CHECK(asked_again > 7 * static_cast<size_t>(troupe::test::rounds(15)));
 }
 
 TEST_CASE("index builder: it fails if a segment's subjects are not given again") {
