@@ -62,6 +62,7 @@ bool message_count::advance(const message_index& index, const subject_filters& f
 void message_count::choose_parts(const message_index& index, const subject_filters& filters) {
   wanted_ = from_ = std::max({from_, index.marks.live, stream_seq{1}});
   resident_from_ = index.resident_from();
+  opening_ = index.paging_hold;
   if (from_ < resident_from_ && !covers_all_subjects(index.subjects(), filters)) {
     is_from_front_ = from_ == index.settled_before();
     if (!is_from_front_) from_ = resident_from_;
@@ -73,7 +74,8 @@ step_result message_count::advance(page_reader& pages, const subject_filters& fi
                                    size_t at_most) {
   const message_index& index = pages.index();
   const uint64_t until = steps_until(index.steps, at_most);
-  if (paging_hold_ && resident_from_ != index.resident_from())
+  const bool is_reopened = first_ != stream_seq{} && opening_.lock() != index.paging_hold;
+  if (is_reopened || (paging_hold_ && resident_from_ != index.resident_from()))
     *this = message_count{wanted_, told_};
   if (!filters.takes_all() && !is_from_front_ && !unchain_for(index, filters, at_most)) return {};
   if (first_ == stream_seq{}) choose_parts(index, filters);
@@ -171,6 +173,23 @@ bool last_search::advance(const message_index& index, const subject_filters& fil
   return walk_.advance(index, filters, at_most, begin, message, end);
 }
 
+walk_outcome last_search::find_before(page_reader& pages, paged_subject& one, uint64_t until) {
+  const message_index& index = pages.index();
+  if (one.before > index.resident_from()) {
+    const stream_seq first = index.subjects().find(one.name).value_or(subject_walk::entry{}).first;
+    if (!index.find(one.visited)) one.visited = {};
+    for (stream_seq at = one.visited == stream_seq{} ? first : index.next_counted(one.visited);
+         at != stream_seq{} && at < one.before; at = index.next_counted(at)) {
+      one.visited = at;
+      if (index.steps >= until && at >= index.marks.live) return walk_outcome::more;
+    }
+    const bool is_found = one.visited >= index.marks.live;
+    one.before = is_found ? one.visited : index.resident_from();
+    if (is_found) return walk_outcome::done;
+  }
+  return find_paged_before(pages, one.name, one.before, until);
+}
+
 step_result last_search::advance(page_reader& pages, const subject_filters& filters, size_t at_most,
                                  const finding& found) {
   const message_index& index = pages.index();
@@ -182,8 +201,7 @@ step_result last_search::advance(page_reader& pages, const subject_filters& filt
   }
   while (!paged_.empty()) {
     paged_subject& one = paged_.back();
-    if (const auto how = find_paged_before(pages, one.name, one.before, until);
-        how != walk_outcome::done)
+    if (const auto how = find_before(pages, one, until); how != walk_outcome::done)
       return step_of(how, index);
     if (one.before != stream_seq{}) found(one.name, one.before);
     paged_.pop_back();

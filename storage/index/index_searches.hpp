@@ -6,7 +6,8 @@
 // goes on where it has paused.
 //
 // The forms of advance() that take the index are pure, and see only resident segments. Those that
-// take a page_reader add the paged ones.
+// take a page_reader add the paged ones. Between their calls the store may be opened anew, with
+// more or fewer paged segments.
 #pragma once
 
 #include <cstddef>
@@ -57,6 +58,7 @@ private:
   stream_seq wanted_; // before from_ if a paged_count has to follow
   std::optional<paged_count> paged_;
   std::shared_ptr<const void> paging_hold_; // paging would make the resident part begin again
+  std::weak_ptr<const void> opening_;       // tells the index from that of a reopened store
   stream_seq resident_from_{};
   bool is_from_front_ = false; // of paged segments
   subject_walk walk_;
@@ -88,8 +90,12 @@ public:
 private:
   struct paged_subject {
     std::string name;
-    stream_seq before; // as find_paged_before() has left it
+    stream_seq before;    // as find_paged_before() has left it
+    stream_seq visited{}; // the latest message of its chain that find_before() has seen
   };
+
+  /// As find_paged_before(), but those segments may be resident since the store was opened anew.
+  static walk_outcome find_before(page_reader& pages, paged_subject& one, uint64_t until);
 
   std::vector<paged_subject> paged_; // that the last step of the walk has left
   bool has_walked_ = false;

@@ -57,6 +57,7 @@ public:
   uint64_t waits() const { return waits_; }
   /// An index that was built anew contradicts the store, which has to be opened again.
   const std::optional<error>& failure() const { return failure_; }
+  void fail(error why) { failure_ = std::move(why); }
 
   /// Closes the files of indexes that are gone.
   void close_removed();

@@ -5,8 +5,6 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/index/run_walk.hpp"
-
 namespace troupe::storage {
 namespace {
 
@@ -49,8 +47,12 @@ public:
       e.paged += one.span.messages;
       index_.update(one.subject, e);
     }
+    clear();
+  }
+
+  void clear() {
     sums_.clear();
-    bytes_ = 0;
+    sorted_ = at_ = bytes_ = 0;
   }
 
 private:
@@ -93,22 +95,46 @@ result<void> paged_builder::remove(sequence_range range) {
   });
 }
 
-result<void> paged_builder::add_subjects() {
-  subject_sums sums{index_};
-  const subject_filters::range all{};
+result<bool> paged_builder::visit_list(segment& in, const subject_visitor& add) {
+  std::string subject;
+  stream_seq last{}; // of that subject so far
+  uint64_t messages = 0;
+  bool is_sound = true;
   const auto visit = [&](const visited_run& run) {
     const auto part = run.count({}, format::max_sequence);
-    if (part && part->messages > 0) sums.add(run.subject(), *part);
-    return part ? walk_outcome::done : walk_outcome::miss;
+    if (!part) return walk_outcome::miss;
+    if (part->messages == 0) return walk_outcome::done;
+    const int order = run.subject().compare(subject);
+    is_sound = is_sound && (order > 0 || (order == 0 && part->first > last))
+               && in.gaps->has_message(part->first) && in.gaps->has_message(part->last);
+    if (is_sound) add(run.subject(), *part);
+    subject = run.subject();
+    last = part->last;
+    messages += part->messages;
+    return walk_outcome::done;
   };
+  const subject_filters::range all{};
+  for (run_walk walk; walk.advance(pages_, in, all, UINT64_MAX, visit) != walk_outcome::done;)
+    if (auto done = fetch(); !done) return done.error();
+  return is_sound && messages == in.messages;
+}
+
+result<void> paged_builder::add_subjects() {
+  subject_sums sums{index_};
+  const subject_visitor add = std::bind_front(&subject_sums::add, &sums);
+  bool is_sound = true;
   for (const auto& in : index_.segments) {
     if (!in->is_paged() || in->messages == 0) continue;
-    for (run_walk walk; walk.advance(pages_, *in, all, UINT64_MAX, visit) != walk_outcome::done;)
-      if (auto done = fetch(); !done) return done;
-    sums.end_segment();
+    const auto fits = visit_list(*in, add);
+    if (!fits) return fits.error();
+    if (!*fits && !in->pages->is_in_memory()) pages_.reject(*in);
+    is_sound = is_sound && *fits;
+    if (is_sound) sums.end_segment();
+    else sums.clear();
   }
-  sums.flush();
-  return {};
+  if (is_sound) sums.flush();
+  else pages_.fail({errc::io_failed, "an index file contradicts itself"});
+  return fetch();
 }
 
 } // namespace troupe::storage

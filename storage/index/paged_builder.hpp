@@ -5,9 +5,10 @@
 #pragma once
 
 #include <functional>
+#include <string_view>
 
 #include "protocol/result.hpp"
-#include "storage/index/page_reader.hpp"
+#include "storage/index/run_walk.hpp"
 
 namespace troupe::storage {
 
@@ -20,11 +21,17 @@ public:
   /// Visits the records in a range that paged segments have, also removed ones.
   result<void> visit_records(sequence_range range,
                              const std::function<void(stream_seq, const record_spot&)>& visit);
-  /// After all removals, and after the table has got the resident subjects.
+  /// After all removals, and after the table has got the resident subjects. Removes each index
+  /// file whose list contradicts its head, and then fails.
   result<void> add_subjects();
 
 private:
+  using subject_visitor = std::function<void(std::string_view, const message_span&)>;
+
   result<void> fetch();
+  /// Visits the messages of each run. Returns false unless the subjects ascend, and the runs add
+  /// up to the segment's messages.
+  result<bool> visit_list(segment& in, const subject_visitor& add);
 
   message_index& index_;
   page_reader& pages_;

@@ -27,6 +27,7 @@ std::shared_ptr<segment> segment_pass::enter(const message_index& index,
                                              const subject_filters& filters, stream_seq from,
                                              stream_seq end) {
   low = std::max({low, from, index.marks.live});
+  high = std::min(high, end); // a store that was opened anew may have fewer paged segments
   if (low >= high) {
     if (filters.is_one_subject() && !index.is_unchaining()) {
       const auto e = index.subjects().find(filters.texts().front());

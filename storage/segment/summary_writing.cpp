@@ -15,6 +15,8 @@ public:
     std::shared_ptr<segment> in; // for the store's thread
     uint64_t number = 0;
     size_t erasures = 0;
+    uint64_t end = 0;  // of its content
+    stream_seq next{}; // where the segment behind it begins
     result<void> how = error{errc::unavailable, "not written"};
     std::vector<segment_damage> damage{};
     index_file_ptr pages{};
@@ -53,6 +55,12 @@ private:
     const auto summary = scan_stored_segment(files_, *file);
     if (!summary && summary.error().code != errc::unsupported) return summary.error();
     if (summary) from.damage = summary->damage;
+    // A file that ends early at a frame's end, or whose end reads as zeros, is intact to the scan.
+    if (summary && summary->end < from.end) {
+      const stream_seq reached = std::min(summary->marks.next, from.next);
+      from.damage.push_back(
+          {summary->end, from.end - summary->end, {}, {reached, from.next - reached}});
+    }
     const bool is_intact = summary && file->has_header && from.damage.empty();
     const auto bytes = is_intact ? encode_index(*summary, *file, files_.key.get()) : std::nullopt;
     if (!bytes) return error{errc::malformed, file->path + " is damaged"};
@@ -79,7 +87,8 @@ std::shared_ptr<compaction> plan_summaries(const stream_files& files, const mess
   for (const auto& in : index.segments)
     if (in != index.segments.back() && needs_index(*in, pages)
         && sources.size() < summary_writing::max_sources)
-      sources.push_back({in, in->number, in->erasures});
+      sources.push_back(
+          {in, in->number, in->erasures, in->end, index.segment_end(in->index.first())});
   if (sources.empty()) return nullptr;
   return std::make_shared<summary_writing>(files, std::move(sources));
 }

@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "storage/segment/segment_check.hpp"
@@ -133,13 +134,41 @@ private:
     const bool is_removed = driver_.pick(3) == 0;
     if (is_removed) REQUIRE(files_.remove(path));
     else files_.flip(path, driver_.pick(1 << 20));
-    if (is_removed || driver_.pick(2) == 0) return reopen();
+    if (is_removed && driver_.pick(2) == 0) return reopen();
+    if (is_removed || driver_.pick(2) == 0) meet_bad_index(*in);
+    if (driver_.pick(3) == 0) return reopen();
+    if (in->file && !in->pages->successor() && !in->pages->is_in_memory() && !files_.open(path))
+      return reopen();
     segment_check{store.files(), in}.run();
     keep_up();
     if (const auto work = store.plan_compaction()) {
       REQUIRE(work->run());
       store.compacted(*work);
     }
+  }
+
+  /// Has searches and removals from the middle go on without any page of that index in memory.
+  void meet_bad_index(const segment& in) {
+    const index_file_ptr index = in.pages;
+    driver_.options().cache->forget(index->key_of({}).first);
+    driver_.store->rest();
+    const auto meanwhile = std::exchange(driver_.meanwhile, [] {});
+    switch (driver_.pick(4)) {
+    case 0:
+      driver_.purge();
+      break;
+    case 1:
+      remove_planned();
+      break;
+    case 2:
+      driver_.search_beside_changes();
+      break;
+    default:
+      driver_.compare_unsettled();
+    }
+    driver_.compare(); // settles before a job can delete the segment
+    driver_.meanwhile = meanwhile;
+    paths_["bad page met"] += index->successor() ? 1 : 0;
   }
 
   void reopen() {
@@ -181,8 +210,9 @@ TEST_CASE("paging: a paged store does what the model does") {
     CAPTURE(seed);
     paged_run{seed, paths}.run(250);
   }
-  for (const char* path : {"many paged", "unchaining", "unchaining and unsettled", "paged copy",
-                           "index outlives segment", "paged last", "missed plan", "bad index"}) {
+  for (const char* path :
+       {"many paged", "unchaining", "unchaining and unsettled", "paged copy",
+        "index outlives segment", "paged last", "missed plan", "bad index", "bad page met"}) {
     CAPTURE(path);
     CHECK((paths[path] > 0 || seeds < 24));
   }

@@ -410,15 +410,17 @@ private:
       meanwhile();
     }
     if (std::exchange(observer_.count, nullptr) == nullptr) return;
-    uint64_t expected = 0;
-    for (const auto& [s, subject] : observer_.subjects)
-      if (s >= from && filters.matches(subject)) {
-        // A count may leave out paged messages that have gone before it came to them.
-        if (s < std::min(count.first(), store->marks().live) && options_.pages) continue;
-        ++expected;
-        REQUIRE(count.first() <= s);
-      }
-    REQUIRE(count.messages() == expected);
+    // A count may leave out paged messages that have gone before it came to them, and no others.
+    const stream_seq certain = store->is_paged() ? std::max(from, model.state().first) : from;
+    uint64_t least = 0, from_first = 0;
+    for (const auto& [s, subject] : observer_.subjects) {
+      if (s < from || !filters.matches(subject)) continue;
+      least += s >= certain ? 1 : 0;
+      from_first += s >= count.first() ? 1 : 0;
+      REQUIRE((s < certain || count.first() <= s));
+    }
+    REQUIRE(count.messages() >= least);
+    REQUIRE(count.messages() == from_first); // its owner takes off just these when it hears of them
   }
 
   void find_beside_changes(const subject_filters& filters) {
