@@ -11,7 +11,8 @@ namespace troupe::storage {
 result<void> snapshot_batch::find_records(const paged_source& from) {
   const auto page = from.pages->fetch_slots(*from.files, next_, *file_);
   if (!page) return page.error();
-  for (const index_slot& slot : (*page)->slots) {
+  for (slot_reader slots{(*page)->bytes}; slots.next();) {
+    const index_slot& slot = slots.slot();
     const stream_seq sequence = from.first + slot.distance;
     if (sequence < next_ || !from.gaps->has_message(sequence)) continue;
     // A newer index lacks a message that was erased or damaged meanwhile; the next batch meets it.

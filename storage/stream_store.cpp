@@ -51,7 +51,7 @@ store_options completed(store_options options) {
 stream_store::stream_store(file_system& files, store_options options)
     : files_(std::make_shared<stream_files>(
         stream_files{&files, options.directory, options.key, options.on_lost, options.synced,
-                     options.on_read_failure, options.cache, options.on_bad_index})),
+                     options.on_read_failure, options.cache, options.on_bad_index, life_})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() {
@@ -146,13 +146,12 @@ std::function<result<void>()> stream_store::prefetch(stream_seq sequence) const 
     if (is_withheld) *is_withheld = false;
     result<void> fetched = fetch_pages();
     if (!fetched && files->on_read_failure) files->on_read_failure(fetched.error());
-    if (!fetched) return fetched;
-    const result<place> where = locate();
+    const result<place> where = locate(); // the failed page may be that of another reader
     std::string buffer;
     const auto message = where ? where->read(buffer, wait_mode::prefetch) : where.error();
-    if (message) return {};
+    if (message) return fetched;
     const error& why = message.error();
-    if (why.code == errc::not_found || why.code == errc::malformed) return {};
+    if (why.code == errc::not_found || why.code == errc::malformed) return fetched;
     if (files->on_read_failure) files->on_read_failure(why);
     return why;
   };
@@ -271,6 +270,7 @@ std::optional<removed> stream_store::remove_known(stream_seq sequence, std::stri
 void stream_store::erase_record(stream_seq sequence, const record_spot& record) {
   for (store_snapshot* one : snapshots_)
     one->before_erase(*record.in, sequence);
+  if (record.in->is_paged()) pages_.try_to_keep_index(*record.in);
   writer_->erase(sequence, record);
 }
 
@@ -434,6 +434,7 @@ step_result stream_store::settle(size_t at_most) {
   if (pages_.failure()) throw std::runtime_error(pages_.failure()->context);
   page_full_segments();
   index_.unchain(at_most);
+  if (!upkeep_.look_ahead()) return step_of(walk_outcome::miss, index_);
   if (index_.is_unsettled() && lacks_page()) return {false, front()};
   if (const auto how = upkeep_.settle(steps_until(index_.steps, at_most));
       how != walk_outcome::done)

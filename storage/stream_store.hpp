@@ -179,7 +179,8 @@ public:
   /// Throws if a paged segment has lost messages together with its index; open the store anew then.
   step_result settle(size_t at_most);
   bool has_settling_work() const {
-    return index_.is_unsettled() || index_.is_unchaining() || pages_.failure() || can_page();
+    return index_.is_unsettled() || index_.is_unchaining() || pages_.failure() || can_page()
+           || upkeep_.has_to_look_ahead();
   }
   /// The observer has yet to hear of some removed messages.
   bool is_unsettled() const { return index_.is_unsettled(); }
@@ -278,7 +279,8 @@ public:
   std::function<result<void>()> prefetch(stream_seq sequence) const;
   /// Repeats `call`, which returns its miss, until that is none. Waits for the disk.
   result<void> wait_for_reads(const std::function<std::optional<stream_seq>()>& call) const;
-  /// Counts the misses of pages. Unlike that of a record, a repeated one shows no failure.
+  /// Counts the misses of pages. Unlike that of a record, a repeated one shows no failure: while
+  /// the disk refuses a page, its misses are not counted.
   uint64_t page_waits() const { return page_waits_ + pages_.waits(); }
 
   // Segments.
@@ -316,7 +318,10 @@ public:
 
   const stream_files& files() const { return *files_; }
   /// Tells it of each change. One at a time; null ends it.
-  void record(entry_recorder* recorder) { recorder_ = recorder; }
+  void record(entry_recorder* recorder) {
+    recorder_ = recorder;
+    upkeep_.forget_plan(); // of a follower's entry
+  }
   /// The last entry that has changed the store.
   raft::log_position mark() const { return writer_->mark(); }
   /// The next job stores the mark together with the changes.
@@ -388,6 +393,7 @@ private:
   std::optional<stream_seq> last_among_newest(std::string_view filter) const;
   search_result first_in(const segment& in, int64_t time) const;
 
+  std::shared_ptr<const void> life_ = std::make_shared<char>(); // stream_files::owner
   std::shared_ptr<const stream_files> files_;
   bool compress_ = false;
   space_rule rule_;

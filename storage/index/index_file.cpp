@@ -81,11 +81,18 @@ result<std::shared_ptr<file>> index_file::open_file(const stream_files& files) c
   return files.system->open(files.index_path(segment_.header.number));
 }
 
-bool index_file::keep_open(const stream_files& files) const {
+bool index_file::keep_open(const stream_files& files, open_permit permit) const {
   const auto opened = open_file(files);
+  if (!opened) return false;
   const std::lock_guard lock(mutex_);
-  if (opened) kept_ = *opened;
-  return static_cast<bool>(opened);
+  kept_ = *opened;
+  permit_ = std::move(permit);
+  return true;
+}
+
+bool index_file::is_kept() const {
+  const std::lock_guard lock(mutex_);
+  return is_in_memory() || kept_;
 }
 
 result<page_ptr> index_file::read(const stream_files& files, file* from,
@@ -108,23 +115,27 @@ result<page_ptr> index_file::read(const stream_files& files, file* from,
   if (bytes.capacity() > 2 * bytes.size() + 64) bytes.shrink_to_fit();
   page_ptr page = decode_page(request.kind, std::move(bytes));
   if (!page) return damaged();
-  cache_->insert(key_of(place), page, request.use);
+  cache_->insert(key_of(request), page, request.use);
   return page;
 }
 
 result<page_ptr> index_file::cached_or_read(const stream_files& files,
                                             const page_request& request) const {
-  if (page_ptr page = cache_->find(key_of(request.place))) return page;
+  if (page_ptr page = cache_->find(key_of(request))) return page;
   const auto opened = open_file(files);
   if (!opened) return opened.error();
   return read(files, opened->get(), request, wait_mode::prefetch);
 }
 
-result<void> index_file::fetch(const stream_files& files, const page_request& request,
-                               bool is_written) const {
-  const auto page = cached_or_read(files, request);
-  if (page) return {};
-  return is_unusable(page.error()) ? replace(files, is_written) : page.error();
+result<page_ptr> index_file::fetch(const stream_files& files, const page_request& request,
+                                   bool is_written) const {
+  auto page = cached_or_read(files, request);
+  if (page || !is_unusable(page.error())) {
+    is_failing_ = !page;
+    return page;
+  }
+  if (auto done = replace(files, is_written); !done) return done.error();
+  return page_ptr{};
 }
 
 result<page_ptr> index_file::own_slots(const stream_files& files, stream_seq message) const {
@@ -134,8 +145,7 @@ result<page_ptr> index_file::own_slots(const stream_files& files, stream_seq mes
   const index_page::child* const child = slots_child(**directory, distance);
   if (child == nullptr) return page_ptr{};
   auto page = cached_or_read(files, {page_kind::slots, child->place, page_use::pass});
-  if (page && !std::ranges::binary_search((*page)->slots, distance, {}, &index_slot::distance))
-    return page_ptr{};
+  if (page && !slot_reader{(*page)->bytes}.seek(distance)) return page_ptr{};
   return page;
 }
 
@@ -162,6 +172,17 @@ void index_file::check(const stream_files& files) const {
 result<void> index_file::replace(const stream_files& files, bool is_written, file* segment) const {
   const std::lock_guard one_at_a_time(replacing_);
   if (successor()) return {};
+  // Each reader of a bad page tries many times, and a scan may fail only near the segment's end.
+  constexpr uint64_t retries_per_scan = 16;
+  const bool pauses = failed_scan_ && ++retries_ % retries_per_scan != 0;
+  auto done = pauses ? *failed_scan_ : make_successor(files, is_written, segment);
+  if (!done && done.error().code == errc::io_failed) failed_scan_ = done.error();
+  is_failing_ = !done;
+  return done;
+}
+
+result<void> index_file::make_successor(const stream_files& files, bool is_written,
+                                        file* segment) const {
   invariant(!is_in_memory());
   const uint64_t number = segment_.header.number;
   const auto named = find_segment(files, number);
@@ -177,7 +198,7 @@ result<void> index_file::replace(const stream_files& files, bool is_written, fil
     if (!built && built.error().code != errc::not_found) return built.error();
     if (built) next = std::move(*built);
   }
-  if (has_name && next && next->is_in_memory()) {
+  if (has_name && next && next->is_in_memory() && !files.owner.expired()) {
     if ((is_written || has_file) && files.on_bad_index) files.on_bad_index(path);
     if (has_file) static_cast<void>(remove_index(files, number)); // so that a start scans
   }

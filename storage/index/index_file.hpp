@@ -8,9 +8,11 @@
 // Any thread. Only read() with `no_wait` and the accessors are for a reactor.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "protocol/result.hpp"
@@ -56,19 +58,27 @@ public:
   /// Returns the messages that have a slot.
   const gap_set& stored() const { return *head_.stored; }
   bool is_in_memory() const { return !bytes_.empty(); }
-  page_cache::key key_of(page_place place) const { return {number_, place.offset}; }
+  /// Returns a number that no other index in this process has.
+  uint64_t number() const { return number_; }
+  /// A directory may name any place, so a page is known by its kind too.
+  page_cache::key key_of(const page_request& page) const {
+    return {number_, uint64_t{page.place.offset} << 8 | static_cast<uint8_t>(page.kind)};
+  }
 
   /// Opens the file for read(); null if the index is in memory.
   result<std::shared_ptr<file>> open_file(const stream_files& files) const;
   /// Keeps the pages readable after an erasure has removed the file. Returns false if it cannot.
-  bool keep_open(const stream_files& files) const;
+  bool keep_open(const stream_files& files, open_permit permit = nullptr) const;
+  /// Returns whether the pages do not depend on the file's name.
+  bool is_kept() const;
   /// Reads a page into the cache. Errors: `malformed` for a damaged one, and those of the file.
   result<page_ptr> read(const stream_files& files, file* from, const page_request& request,
                         wait_mode mode) const;
 
-  /// Brings a page into memory, and for a pass those behind it; or else makes the successor.
-  /// `is_written` says that a missing file is worth a report.
-  result<void> fetch(const stream_files& files, const page_request& request, bool is_written) const;
+  /// Brings a page into memory, and for a pass those behind it; or else makes the successor, and
+  /// returns null. `is_written` says that a missing file is worth a report.
+  result<page_ptr> fetch(const stream_files& files, const page_request& request,
+                         bool is_written) const;
   /// Returns the page of slots that has the message, from this index or its successors. `malformed`
   /// if the record is damaged or erased. `segment` reads the segment, which may have lost its name.
   result<page_ptr> fetch_slots(const stream_files& files, stream_seq message, file& segment) const;
@@ -81,23 +91,30 @@ public:
   index_file_ptr successor() const;
   /// Returns whether replace() has found neither the index nor its segment.
   bool is_lost() const;
+  /// Returns whether the last fetch() or replace() has failed.
+  bool is_failing() const { return is_failing_; }
 
 private:
   result<page_ptr> cached_or_read(const stream_files& files, const page_request& request) const;
   /// Returns null if the page has no such slot.
   result<page_ptr> own_slots(const stream_files& files, stream_seq message) const;
+  result<void> make_successor(const stream_files& files, bool is_written, file* segment) const;
 
-  const uint64_t number_; // unique in this process
+  const uint64_t number_;
   const std::shared_ptr<page_cache> cache_;
   const segment_file segment_;
   const index_prefix prefix_;
   const index_head head_;
   const std::string bytes_;
 
-  mutable std::mutex replacing_; // one thread scans, and the others wait for it
-  mutable std::mutex mutex_;     // for the members below
+  mutable std::mutex replacing_;             // one thread scans, and the others wait for it
+  mutable std::optional<error> failed_scan_; // these two under that mutex
+  mutable uint64_t retries_ = 0;
+  mutable std::atomic<bool> is_failing_{false};
+  mutable std::mutex mutex_; // for the members below
   mutable index_file_ptr successor_;
   mutable std::shared_ptr<file> kept_;
+  mutable open_permit permit_;
   mutable bool is_lost_ = false;
 };
 

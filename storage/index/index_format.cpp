@@ -210,28 +210,6 @@ private:
   std::vector<page_place> postings_places_;
 };
 
-bool decode_slots(std::string_view bytes, std::vector<index_slot>& slots) {
-  slots.reserve(std::min(bytes.size(), most_in_page));
-  uint64_t next = 0, end = 0;
-  for (format::byte_reader in{bytes}; !in.rest().empty();) {
-    const uint64_t field = in.number(), size = field / 4;
-    if (field % 2 != 0) {
-      next += take_u32(in);
-      end += take_u32(in);
-    }
-    if (!in.ok() || next > UINT32_MAX || end >= segment_index::max_offset
-        || size < format::record_bytes || size > format::max_record_bytes
-        || slots.size() == most_in_page)
-      return false;
-    index_slot& slot = slots.emplace_back();
-    slot.distance = static_cast<uint32_t>(next++);
-    slot.offset = static_cast<uint32_t>(std::exchange(end, end + size));
-    slot.size = size & format::max_record_bytes;
-    slot.has_headers = (field & 2) != 0;
-  }
-  return !slots.empty();
-}
-
 bool decode_directory(page_kind kind, index_page& page) {
   const bool has_slots = kind == page_kind::slot_directory;
   format::byte_reader in{page.bytes};
@@ -273,13 +251,17 @@ public:
     for (const index_page::child& child : directory->children) {
       const page_ptr page = read(page_kind::slots, child.place);
       if (!page) return false;
-      const index_slot& first = page->slots.front();
-      if (!messages.empty()
-          && (first.distance <= messages.back().distance
-              || first.offset < messages.back().offset + messages.back().size / 2))
-        return false;
-      for (const index_slot& slot : page->slots)
-        messages.push_back({slot.distance, slot.offset, 2U * slot.size + slot.has_headers, 0});
+      const size_t before = messages.size();
+      slot_reader slots{page->bytes};
+      while (slots.next()) {
+        const index_slot& slot = slots.slot();
+        if (!messages.empty()
+            && (slot.distance <= messages.back().distance
+                || slot.offset < messages.back().offset + messages.back().size / 2))
+          return false;
+        messages.push_back({slot.distance, slot.offset, 2 * slot.size + slot.has_headers, 0});
+      }
+      if (slots.is_malformed() || messages.size() == before) return false;
     }
     return true;
   }
@@ -353,8 +335,47 @@ private:
 
 size_t index_page::memory() const {
   constexpr size_t overhead = 256; // this object, and its place in a cache
-  return overhead + bytes.capacity() + slots.capacity() * sizeof(index_slot)
-         + children.capacity() * sizeof(child) + postings.capacity() * sizeof(page_place);
+  return overhead + bytes.capacity() + children.capacity() * sizeof(child)
+         + postings.capacity() * sizeof(page_place);
+}
+
+bool slot_reader::position::next() {
+  if (fields.rest().empty()) return false;
+  const uint64_t field = fields.number(), size = field / 4;
+  uint64_t distance = uint64_t{slot.distance} + (passed > 0 ? 1 : 0);
+  uint64_t offset = uint64_t{slot.offset} + slot.size;
+  if (field % 2 != 0) {
+    distance += take_u32(fields);
+    offset += take_u32(fields);
+  }
+  if (distance > UINT32_MAX || offset >= segment_index::max_offset || size < format::record_bytes
+      || size > format::max_record_bytes || passed == most_in_page)
+    fields.fail();
+  if (!fields.ok()) return false;
+  ++passed;
+  slot = {static_cast<uint32_t>(distance), static_cast<uint32_t>(offset),
+          static_cast<uint32_t>(size), (field & 2) != 0};
+  return true;
+}
+
+[[gnu::flatten]] bool slot_reader::seek(uint64_t distance) {
+  const auto is_before = [distance](const position& one) {
+    return one.passed == 0 || one.slot.distance <= distance;
+  };
+  if (!marks_.empty() && (!is_before(at_) || distance - at_.slot.distance > slots_per_mark)) {
+    const position& mark = std::ranges::partition_point(marks_, is_before)[-1];
+    if (!is_before(at_) || mark.passed > at_.passed) at_ = mark;
+  }
+  position at = at_;
+  while (at.passed == 0 || at.slot.distance < distance) {
+    if (at.passed == marks_.size() * slots_per_mark) {
+      marks_.reserve(most_in_page / slots_per_mark + 1);
+      marks_.push_back(at);
+    }
+    if (!at.next()) break;
+  }
+  at_ = at;
+  return at.passed > 0 && at.slot.distance == distance;
 }
 
 [[gnu::flatten]] bool run_reader::next() {
@@ -455,9 +476,8 @@ std::optional<index_head> decode_index_head(std::string_view page, const segment
 
 page_ptr decode_page(page_kind kind, std::string bytes) {
   const auto page = std::make_shared<index_page>();
-  if (kind == page_kind::slots) return decode_slots(bytes, page->slots) ? page : nullptr;
   page->bytes = std::move(bytes);
-  if (kind == page_kind::list || kind == page_kind::postings) return page;
+  if (kind != page_kind::slot_directory && kind != page_kind::list_directory) return page;
   return decode_directory(kind, *page) ? page : nullptr;
 }
 

@@ -46,8 +46,8 @@ struct index_head {
 };
 
 struct index_slot {
-  uint32_t distance = 0, offset = 0;
-  uint32_t size : 31 = 0, has_headers : 1 = 0;
+  uint32_t distance = 0, offset = 0, size = 0;
+  bool has_headers = false;
 };
 
 enum class page_kind : uint8_t { slot_directory, slots, list_directory, list, postings };
@@ -61,13 +61,39 @@ struct index_page {
   };
 
   std::string bytes;
-  std::vector<index_slot> slots;    // ascending
   std::vector<child> children;      // of a directory; ascending
   std::vector<page_place> postings; // of the list's directory
 
   size_t memory() const;
 };
 using page_ptr = std::shared_ptr<const index_page>;
+
+/// Reads one page of slots, which stays encoded: that takes a sixth of the memory, and a get needs
+/// only one of them.
+class slot_reader {
+public:
+  explicit slot_reader(std::string_view page) : at_{format::byte_reader{page}} {}
+
+  /// Moves to the next slot. Returns false at the end, and at bytes that make no sense.
+  bool next() { return at_.next(); }
+  /// Moves to the slot with that distance, or returns false. O(1) near the present one. Not
+  /// after next().
+  bool seek(uint64_t distance);
+  bool is_malformed() const { return !at_.fields.ok(); }
+  const index_slot& slot() const { return at_.slot; }
+
+private:
+  struct position {
+    format::byte_reader fields;
+    uint32_t passed = 0;
+    index_slot slot{};
+    bool next();
+  };
+  static constexpr uint32_t slots_per_mark = 64;
+
+  position at_;
+  std::vector<position> marks_; // from which seek() has gone on, ascending
+};
 
 /// Reads the runs of one page of the list: by subject, then by sequence.
 class run_reader {
@@ -106,7 +132,7 @@ bool open_page(std::string& page, uint32_t offset, const index_prefix& prefix, c
 /// Decodes an opened head. Fills `summary`, but for its messages and subjects.
 std::optional<index_head> decode_index_head(std::string_view page, const segment_file& segment,
                                             segment_summary& summary);
-/// Decodes any other opened page; null if it is malformed. A list is checked as it is read.
+/// Decodes any other opened page; null if it is malformed. Only a directory is checked at once.
 page_ptr decode_page(page_kind kind, std::string page);
 
 /// Decodes a whole file, for a segment whose index stays in memory.

@@ -470,11 +470,13 @@ void message_index::unchain_entry(entry& e, size_t at_most) const {
   }
 }
 
-void message_index::unchain(std::string_view subject) const {
+bool message_index::unchain(std::string_view subject, uint64_t until) const {
+  constexpr uint64_t least_links = 8;
   auto e = is_unchaining() ? subjects_.find(subject) : std::nullopt;
-  if (!e || e->messages == 0 || e->first >= resident_from_) return;
-  unchain_entry(*e, ~size_t{0});
+  if (!e || e->messages == 0 || e->first >= resident_from_) return true;
+  unchain_entry(*e, std::max(until - std::min(until, steps), least_links));
   subjects_.put(subject, *e);
+  return e->messages == 0 || e->first >= resident_from_;
 }
 
 void message_index::unchain(size_t at_most) const {

@@ -164,8 +164,9 @@ public:
   bool is_unchaining() const { return !chained_.empty(); }
   /// Takes about so many steps of that work.
   void unchain(size_t at_most) const;
-  /// Does all of it for one subject. Not during a visit.
-  void unchain(std::string_view subject) const;
+  /// Does it for one subject, until `steps` is about `until`. Returns whether that subject is done.
+  /// Not during a visit.
+  [[nodiscard]] bool unchain(std::string_view subject, uint64_t until) const;
   /// Takes a message off a paged segment and the totals, but not off its subject.
   void take_off_paged(stream_seq sequence, const record_spot& record);
   /// Paging waits for a while as long as somebody else has a copy of this.

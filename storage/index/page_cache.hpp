@@ -21,8 +21,8 @@ enum class page_use : uint8_t { lookup, pass };
 
 class page_cache {
 public:
-  /// The number that index_file gives to itself, and the page's offset.
-  using key = std::pair<uint64_t, uint32_t>;
+  /// The number that index_file gives to itself, and one for the page's offset and kind.
+  using key = std::pair<uint64_t, uint64_t>;
 
   /// The newest page stays even if it is larger than the budget.
   explicit page_cache(size_t budget_bytes) : budget_(budget_bytes) {}

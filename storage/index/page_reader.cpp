@@ -6,7 +6,7 @@
 namespace troupe::storage {
 
 result<std::shared_ptr<file>> page_reader::file_of(const index_file_ptr& index) {
-  const uint64_t number = index->key_of({}).first;
+  const uint64_t number = index->number();
   for (const open_index& one : open_)
     if (one.number == number) return one.handle;
   auto opened = index->open_file(*files_);
@@ -18,10 +18,11 @@ result<std::shared_ptr<file>> page_reader::file_of(const index_file_ptr& index) 
 }
 
 page_ptr page_reader::page(segment& in, const page_request& request) {
-  const page_cache::key key = in.pages->key_of(request.place);
+  const page_cache::key key = in.pages->key_of(request);
   if (holding_ != holding::off)
     if (const auto held = held_.find(key); held != held_.end()) return held->second;
   page_ptr found = files_->cache->find(key);
+  if (!found && fetched_) found = fetched_->find(key);
   if (!found)
     if (const auto from = file_of(in.pages))
       if (auto read = in.pages->read(*files_, from->get(), request, wait_mode::no_wait))
@@ -34,16 +35,23 @@ page_ptr page_reader::page(segment& in, const page_request& request) {
 void page_reader::reject(segment& in) { note_miss(in, std::nullopt); }
 
 bool page_reader::keep_index(segment& in) {
-  if (in.pages->keep_open(*files_)) return true;
+  // The name may belong to newer pages by now.
+  if (in.pages->is_kept() || (!in.new_pages && in.pages->keep_open(*files_))) return true;
   reject(in);
   return false;
 }
 
+void page_reader::try_to_keep_index(const segment& in) const {
+  if (in.pages->is_kept() || in.new_pages) return;
+  if (open_permit permit = files_->system->permit(file_use::reading))
+    in.pages->keep_open(*files_, std::move(permit));
+}
+
 void page_reader::note_miss(segment& in, const std::optional<page_request>& request) {
-  ++waits_;
+  if (!in.pages->is_failing()) ++waits_;
   if (holding_ == holding::relies) return;
   if (adopt_successor(in) || misses_.size() == max_misses) return;
-  misses_.emplace(in.pages->key_of(request ? request->place : page_place{}),
+  misses_.emplace(in.pages->key_of(request.value_or(page_request{})),
                   miss{in.pages, request, in.index.first()});
 }
 
@@ -63,12 +71,17 @@ bool page_reader::adopt(segment& in, index_file_ptr newer) const {
   return true;
 }
 
-const index_page* page_reader::slots_of(segment& in, uint64_t distance) {
-  const uint64_t number = in.pages->key_of({}).first;
-  for (const recent_slots& one : recent_)
+slot_reader* page_reader::slots_of(segment& in, uint64_t distance) {
+  const uint64_t number = in.pages->number();
+  for (recent_slots& one : recent_)
     if (one.index == number && distance >= one.low && distance < one.high
         && (one.is_held || holding_ != holding::collects))
-      return one.page.get();
+      return &one.slots;
+  return read_slots(in, distance);
+}
+
+slot_reader* page_reader::read_slots(segment& in, uint64_t distance) {
+  const uint64_t number = in.pages->number();
   const page_ptr directory = page(in, {page_kind::slot_directory, in.pages->head().slot_directory});
   if (!directory) return nullptr;
   const index_page::child* const child = slots_child(*directory, distance);
@@ -80,26 +93,23 @@ const index_page* page_reader::slots_of(segment& in, uint64_t distance) {
     return one.index == number && (one.high == child->first || one.low == child->first);
   });
   const bool is_pass = before != recent_.end() || child == directory->children.data();
-  page_ptr slots =
+  const page_ptr slots =
       page(in, {page_kind::slots, child->place, is_pass ? page_use::pass : page_use::lookup});
   if (!slots) return nullptr;
   const uint64_t high = child == &directory->children.back() ? UINT64_MAX : child[1].first;
   recent_slots& kept = before != recent_.end() ? *before : recent_[next_recent_++ % recent_.size()];
-  kept = {number, child->first, high, std::move(slots), holding_ == holding::collects};
-  return kept.page.get();
+  kept = {
+      number, child->first, high, slots, slot_reader{slots->bytes}, holding_ == holding::collects};
+  return &kept.slots;
 }
 
 std::optional<record_spot> page_reader::stored_record(segment& in, stream_seq sequence) {
   const uint64_t distance = sequence - in.index.first();
-  const index_page* const found = slots_of(in, distance);
-  if (found == nullptr) return std::nullopt;
-  const std::vector<index_slot>& slots = found->slots;
-  const uint64_t guess = distance - slots.front().distance;
-  const auto at = guess < slots.size() && slots[guess].distance == distance
-                      ? slots.begin() + static_cast<ptrdiff_t>(guess)
-                      : std::ranges::lower_bound(slots, distance, {}, &index_slot::distance);
-  if (at != slots.end() && at->distance == distance && uint64_t{at->offset} + at->size <= in.end)
-    return record_spot{&in, at->offset, at->size, at->has_headers != 0};
+  slot_reader* const slots = slots_of(in, distance);
+  if (slots == nullptr) return std::nullopt;
+  const index_slot& at = slots->slot();
+  if (slots->seek(distance) && uint64_t{at.offset} + at.size <= in.end)
+    return record_spot{&in, at.offset, at.size, at.has_headers};
   reject(in);
   return std::nullopt;
 }
@@ -120,12 +130,18 @@ std::function<result<void>()> page_reader::take_misses() {
     at->second.is_written = in.has_summary && !in.new_pages;
     at = in.pages == at->second.index ? std::next(at) : misses_.erase(at);
   }
-  return [misses = std::exchange(misses_, {}), files = files_, failure = failure_] {
+  if (!fetched_ && !misses_.empty()) fetched_ = std::make_shared<page_cache>(fetched_bytes);
+  return [misses = std::exchange(misses_, {}), files = files_, fetched = fetched_,
+          failure = failure_] {
     result<void> all = failure ? *failure : result<void>{};
     for (const auto& [key, one] : misses) {
-      auto done = one.request ? one.index->fetch(*files, *one.request, one.is_written)
-                              : one.index->replace(*files, one.is_written);
-      if (!done) all = std::move(done);
+      if (!one.request) {
+        if (auto done = one.index->replace(*files, one.is_written); !done) all = std::move(done);
+      } else if (auto page = one.index->fetch(*files, *one.request, one.is_written); !page) {
+        all = page.error();
+      } else if (*page) {
+        fetched->insert(key, std::move(*page), page_use::lookup);
+      }
     }
     return all;
   };
@@ -143,8 +159,9 @@ void page_reader::close_removed() {
 
 void page_reader::rest() {
   open_.clear();
-  recent_ = {};
+  recent_.fill({});
   held_.clear();
+  if (fetched_.use_count() == 1) fetched_ = nullptr;
 }
 
 } // namespace troupe::storage

@@ -1,5 +1,6 @@
 // Gives a store the pages of its paged segments without waiting: from the node's cache, or from
-// what the system has cached. It notes each miss for the next prefetch.
+// what the system has cached. It notes each miss for the next prefetch, and keeps the last fetched
+// pages itself, so that other streams cannot evict them before their reader's turn.
 //
 // Owned by its store.
 #pragma once
@@ -36,6 +37,8 @@ public:
   void reject(segment& in);
   /// Keeps the segment's present index readable through an erasure. Returns false at a miss.
   bool keep_index(segment& in);
+  /// Does so if a descriptor is spare. Otherwise the next reader has the index built anew.
+  void try_to_keep_index(const segment& in) const;
   /// Notes a miss that needs no page, of a call that has used up its steps.
   void yield() { ++waits_; }
   /// Gives the segment a newer index. Returns false if that lacks a message that the store counts.
@@ -54,6 +57,7 @@ public:
 
   /// Returns work for a thread that may wait: it fetches the pages that were missed.
   std::function<result<void>()> take_misses();
+  /// Counts the misses, but not those in an index whose last fetch has failed.
   uint64_t waits() const { return waits_; }
   /// An index that was built anew contradicts the store, which has to be opened again.
   const std::optional<error>& failure() const { return failure_; }
@@ -68,6 +72,7 @@ private:
   static constexpr size_t max_open_files = 16;
   /// An entry of a replicated stream has fewer removals that need a page.
   static constexpr size_t max_misses = 4096;
+  static constexpr size_t fetched_bytes = 512 * 1024;
 
   struct miss {
     index_file_ptr index;
@@ -85,10 +90,12 @@ private:
   struct recent_slots {
     uint64_t index = 0, low = 0, high = 0;
     page_ptr page;
+    slot_reader slots{std::string_view{}};
     bool is_held = false;
   };
 
-  const index_page* slots_of(segment& in, uint64_t distance);
+  slot_reader* slots_of(segment& in, uint64_t distance);
+  slot_reader* read_slots(segment& in, uint64_t distance);
   result<std::shared_ptr<file>> file_of(const index_file_ptr& index);
   void note_miss(segment& in, const std::optional<page_request>& request);
 
@@ -99,6 +106,7 @@ private:
   std::vector<open_index> open_; // the oldest first
   std::map<page_cache::key, miss> misses_;
   std::map<page_cache::key, page_ptr> held_;
+  std::shared_ptr<page_cache> fetched_; // null until a page is missed
   holding holding_ = holding::off;
   uint64_t waits_ = 0;
   std::optional<error> failure_;

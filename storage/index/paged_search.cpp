@@ -18,9 +18,9 @@ bool unchain_for(const message_index& index, const subject_filters& filters, siz
     index.unchain(at_most);
     return !index.is_unchaining();
   }
-  for (const std::string& subject : filters.texts())
-    index.unchain(subject);
-  return true;
+  const uint64_t until = steps_until(index.steps, at_most);
+  return std::ranges::all_of(filters.texts(),
+                             [&](std::string_view one) { return index.unchain(one, until); });
 }
 
 std::shared_ptr<segment> segment_pass::enter(const message_index& index,

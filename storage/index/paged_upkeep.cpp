@@ -20,7 +20,9 @@ std::optional<removal_facts> paged_upkeep::prepare(stream_seq sequence, std::str
   removal_facts facts{record.known};
   if (index_.marks.live >= index_.resident_from()) return facts;
   const bool is_paged = sequence < index_.resident_from();
-  if (is_paged && facts.record.in->index.slots() > 0) index_.unchain(subject);
+  if (is_paged && facts.record.in->index.slots() > 0
+      && !unchain(subject, index_.steps + steps_of_call))
+    return std::nullopt;
   if (sequence == index_.marks.live) return facts;
   const auto e = index_.subjects().find(subject);
   const bool leaves_paged_last =
@@ -32,6 +34,12 @@ std::optional<removal_facts> paged_upkeep::prepare(stream_seq sequence, std::str
   facts.last_paged = *last;
   if (!has_plan_) newest_.erase(newest_.find(subject));
   return facts;
+}
+
+bool paged_upkeep::unchain(std::string_view subject, uint64_t until) {
+  const bool is_done = index_.unchain(subject, until);
+  if (!is_done) pages_.yield();
+  return is_done;
 }
 
 std::optional<stream_seq>
@@ -66,21 +74,45 @@ std::optional<segment_rest> paged_upkeep::prepare_front(stream_seq sequence) {
   if (sequence <= index_.marks.live || sequence >= index_.resident_from()) return segment_rest{};
   segment& in = **index_.segment_from(sequence);
   if (!in.is_paged()) return segment_rest{};
-  segment_rest rest{&in, in.messages, in.bytes, in.live_record_bytes};
-  for (auto at = in.gaps->next_message(index_.marks.live); at && *at < sequence;
-       at = in.gaps->next_message(*at + 1)) {
-    const auto record = pages_.stored_record(in, *at);
+  look_at_ = std::min(look_at_, index_.marks.live + look_interval);
+  // A plan has to hold each page, and its change must not miss.
+  if (has_plan_ || front_.live != index_.marks.live || front_.next > sequence
+      || front_.rest.in != &in || front_.salt != in.salt || front_.messages != in.messages)
+    front_ = {index_.marks.live,
+              index_.marks.live,
+              in.salt,
+              in.messages,
+              {&in, in.messages, in.bytes, in.live_record_bytes}};
+  segment_rest& rest = front_.rest;
+  for (uint64_t left = has_plan_ ? UINT64_MAX : 8 * steps_of_call; front_.next < sequence; --left) {
+    const auto at = in.gaps->next_message(front_.next);
+    if (!at || *at >= sequence) break;
+    if (left == 0) pages_.yield();
+    const auto record = left == 0 ? std::nullopt : pages_.stored_record(in, *at);
     if (!record) return std::nullopt;
     --rest.messages;
     rest.bytes -= index_.accounted(*record);
     rest.live_record_bytes -= record->size;
+    front_.next = *at + 1;
   }
   return rest;
 }
 
+bool paged_upkeep::look_ahead() {
+  if (!has_to_look_ahead()) return true;
+  look_at_ = index_.marks.live + look_interval;
+  return !pages_.locate(index_.next_live(index_.marks.live + lead)).needs_read;
+}
+
 std::optional<record_spot> paged_upkeep::removed_record(stream_seq sequence) {
   segment& in = **index_.segment_from(sequence);
-  if (!in.file || !in.is_paged() || !in.pages->stored().has_message(sequence)) return record_spot{};
+  if (!in.is_paged() || !in.pages->stored().has_message(sequence)) return record_spot{};
+  if (!in.file && in.keeps_index_file) { // which has the subject, and so goes with the next job
+    if (!pages_.keep_index(in)) return std::nullopt;
+    in.keeps_index_file = false;
+    index_.unused_indexes.push_back(in.number);
+  }
+  if (!in.file) return record_spot{};
   // Settling needs the message's subject, which no index has after its erasure.
   if (sequence >= index_.settled_before() && in.gaps->has_message(sequence)
       && !pages_.keep_index(in))
@@ -112,11 +144,15 @@ bool paged_upkeep::with_pages_for(std::span<const planned_removal> removals,
     pages_.hold_pages(relies);
     change(); // an exception ends the store
     pages_.hold_pages(off);
-    pages_.release_pages();
-    newest_.clear();
+    forget_plan();
   }
   has_plan_ = false;
   return is_ready;
+}
+
+void paged_upkeep::forget_plan() {
+  pages_.release_pages();
+  newest_.clear();
 }
 
 /// Searches each subject that may lose its last message, down to a paged message that stays.
@@ -130,7 +166,7 @@ bool paged_upkeep::plan_lasts(std::span<const planned_removal> removals) {
   const uint64_t until = index_.steps + steps_of_call;
   bool is_ready = true;
   for (auto& [subject, sequences] : planned) {
-    index_.unchain(subject);
+    if (!unchain(subject, until)) return false;
     const auto e = index_.subjects().find(subject);
     if (!e || e->paged == 0) continue;
     const bool ascends =
@@ -171,7 +207,7 @@ std::optional<std::string> paged_upkeep::subject_of(stream_seq sequence) {
 walk_outcome paged_upkeep::settle_run(const visited_run& run, stream_seq end) {
   const stream_seq settled = index_.settled_before();
   if (run.last() < settled || run.first() >= end) return walk_outcome::done;
-  index_.unchain(run.subject());
+  if (!index_.unchain(run.subject(), index_.steps + steps_of_call)) return walk_outcome::more;
   auto e = index_.subjects().find(run.subject());
   if (!e || e->paged == 0 || e->paged_first >= std::min(end, run.last() + 1))
     return walk_outcome::done;
@@ -203,8 +239,8 @@ walk_outcome paged_upkeep::settle(uint64_t until) {
 }
 
 attempt<std::optional<paged_upkeep::entry>> paged_upkeep::settled_entry(std::string_view subject) {
-  index_.unchain(subject);
   const uint64_t until = index_.steps + steps_of_call;
+  if (!unchain(subject, until)) return {{}, index_.marks.live};
   const stream_seq end = std::min(index_.marks.live, index_.resident_from());
   while (is_unsettled()) {
     auto e = index_.subjects().find(subject);

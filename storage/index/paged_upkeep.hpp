@@ -41,13 +41,15 @@ public:
 
   /// Prepares message_index::remove() for a message that is there. Returns nothing at a miss.
   std::optional<removal_facts> prepare(stream_seq sequence, std::string_view subject);
-  /// Prepares message_index::remove_before(). O(messages of one segment).
+  /// Prepares message_index::remove_before(). O(messages of one segment), in steps.
   std::optional<segment_rest> prepare_front(stream_seq sequence);
   /// Prepares the erasure of a removed paged message. `in` is null if no file has it any more.
   std::optional<record_spot> removed_record(stream_seq sequence);
   /// Calls `change`, in which those three do not miss for these removals. Returns false at a miss.
   bool with_pages_for(std::span<const planned_removal> removals,
                       const std::function<void()>& change);
+  /// Frees what a call of that has kept for the next one.
+  void forget_plan();
   /// Finds the subject of a paged message without its record. O(messages of its segment), in steps.
   std::optional<std::string> subject_of(stream_seq sequence);
 
@@ -55,7 +57,14 @@ public:
   bool is_unsettled() const {
     return index_.settled_before() < std::min(index_.marks.live, index_.resident_from());
   }
-  /// Takes those off, and tells the observer.
+  /// Returns whether the front has moved so far that look_ahead() is due.
+  bool has_to_look_ahead() const {
+    return index_.marks.live >= look_at_ && index_.marks.live + lead < index_.resident_from();
+  }
+  /// Reads slots that lie a little behind the front, so that a limit seldom has to wait for them.
+  /// Returns false at a miss, which it does not repeat.
+  bool look_ahead();
+  /// Takes the unsettled messages off, and tells the observer.
   walk_outcome settle(uint64_t until);
   /// Does so for one subject, and returns message_index::subject(). Not during a visit.
   attempt<std::optional<entry>> settled_entry(std::string_view subject);
@@ -66,6 +75,15 @@ public:
 private:
   /// A call that has no budget of its own yields after about a millisecond.
   static constexpr uint64_t steps_of_call = 8192;
+  /// In sequences: how far look_ahead() reads, and how often.
+  static constexpr uint64_t lead = 8192, look_interval = 512;
+
+  /// How far prepare_front() has come. It holds while the segment and the front stay as they are.
+  struct front_sums {
+    stream_seq live{}, next{};
+    uint64_t salt = 0, messages = 0;
+    segment_rest rest;
+  };
 
   /// What a backward search through one subject's paged messages has seen.
   struct newest_paged {
@@ -77,11 +95,15 @@ private:
   std::optional<stream_seq> last_that_stays(std::string_view subject, const entry& e,
                                             const std::function<bool(stream_seq)>& stays,
                                             uint64_t until);
+  /// Returns false, which is a miss, if the subject needs further steps.
+  bool unchain(std::string_view subject, uint64_t until);
   bool plan_lasts(std::span<const planned_removal> removals);
   walk_outcome settle_run(const visited_run& run, stream_seq end);
 
   message_index& index_;
   page_reader& pages_;
+  front_sums front_;
+  stream_seq look_at_{UINT64_MAX}; // no look is due until messages go from the front
   segment_pass settling_;
   std::vector<stream_seq> gone_; // scratch
   std::map<std::string, newest_paged, std::less<>> newest_;

@@ -149,13 +149,16 @@ private:
     auto next = from.live.begin();
     for (segment_walk walk{*bytes, file->header}; walk.next();) {
       if (walk.what == segment_walk::item::frame_end) continue;
-      if (walk.what == segment_walk::item::damage) return note_damage(from, *file);
+      if (walk.what == segment_walk::item::damage)
+        from.damage.push_back({walk.offset, walk.end() - walk.offset, {}, {}});
+      if (!from.damage.empty()) continue;
       if (next == from.live.end() || !is_record_of(*next, walk, from.gaps != nullptr))
         add_other(walk);
       else if (format::open_message(walk.record, &(*bytes)[walk.offset], key))
         add_message(walk.record.message, *next++);
       else if (walk.record.kind == format::record_kind::skip) ++next; // erased: install() refuses
     }
+    if (!from.damage.empty()) return name_damage(from, *file);
     if (next == from.live.end()) return {};
     return error{errc::malformed, file->path + ": messages are missing"};
   }
@@ -169,13 +172,14 @@ private:
                || record.kind == record_kind::skip);
   }
 
-  /// Only a scan tells which sequences the damage has cost.
-  result<void> note_damage(source& from, const segment_file& file) const {
-    auto summary = scan_stored_segment(files_, file);
-    if (!summary) return summary.error();
-    from.damage = std::move(summary->damage);
-    const uint64_t offset = from.damage.empty() ? 0 : from.damage.front().offset;
-    return error{errc::malformed, file.path + ": damaged at " + std::to_string(offset)};
+  /// A paged segment has no offsets in memory: only a scan tells which sequences the damage has
+  /// cost. If that fails, their readers report them.
+  error name_damage(source& from, const segment_file& file) const {
+    const uint64_t offset = from.damage.front().offset;
+    if (from.gaps)
+      if (auto summary = scan_stored_segment(files_, file))
+        from.damage = std::move(summary->damage);
+    return {errc::malformed, file.path + ": damaged at " + std::to_string(offset)};
   }
 
   void add_message(const message_view& message, item& place) {

@@ -30,6 +30,8 @@ struct stream_files {
   std::function<void(const error&)> on_read_failure{};
   std::shared_ptr<page_cache> cache{};
   std::function<void(const std::string& path)> on_bad_index{};
+  /// Expires when the store closes. From then on the files may belong to another one.
+  std::weak_ptr<const void> owner{};
 
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/invariant.hpp"
 #include "storage/segment/compressed_segment.hpp"
 
 namespace troupe::storage {
@@ -71,8 +72,10 @@ stream_reader::place_later(stream_seq sequence, std::shared_ptr<const stream_fil
           is_encrypted = in.has_encrypted_records()]() -> result<place> {
     const auto page = from ? index->fetch_slots(*files, sequence, **from) : from.error();
     if (!page) return page.error();
-    const auto slot = std::ranges::lower_bound((*page)->slots, distance, {}, &index_slot::distance);
-    return place{*from, slot->offset, slot->size, sequence, is_encrypted ? files->key : nullptr};
+    slot_reader slots{(*page)->bytes};
+    invariant(slots.seek(distance));
+    const index_slot& slot = slots.slot();
+    return place{*from, slot.offset, slot.size, sequence, is_encrypted ? files->key : nullptr};
   };
 }
 

@@ -63,6 +63,19 @@ void read_runs(std::string_view page) {
   }
 }
 
+/// A seek finds what a pass has found, in any order.
+void read_slots(std::string_view page) {
+  std::vector<index_slot> all;
+  for (slot_reader slots{page}; slots.next();)
+    all.push_back(slots.slot());
+  slot_reader slots{page};
+  for (size_t i = 0; i < all.size(); ++i) {
+    const index_slot& wanted = all[(i * 769 + page.size()) % all.size()];
+    require(slots.seek(wanted.distance) && slots.slot().offset == wanted.offset);
+    require(!slots.seek(uint64_t{all.back().distance} + 1 + i));
+  }
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -72,6 +85,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       (data[0] & 2) != 0 ? std::make_shared<data_key>("key", cipher_kind::aes) : nullptr;
   if ((data[0] & 1) != 0) {
     read_runs(input);
+    read_slots(input);
     if (const auto read = decode_index(file_of_pages(input), small_segment(), nullptr))
       write_and_read(*read, key.get());
     return 0;

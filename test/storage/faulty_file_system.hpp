@@ -36,6 +36,7 @@ public:
 
   uint64_t syncs = 0, reads = 0, read_bytes = 0;
   bool is_cached = false; // no read would have to wait
+  bool is_cold = false;   // each would
 
   bool contains(std::string_view text) const {
     return std::any_of(names_.begin(), names_.end(), [&](const auto& one) {
@@ -84,6 +85,9 @@ public:
     found->second->durable = bytes;
     return true;
   }
+
+  /// Reads that reach this byte of the file fail from now on, like those of a bad sector.
+  void refuse_reads(const std::string& path, uint64_t at) { names_.at(path)->bad_byte = at; }
 
   std::vector<std::string> paths() const {
     std::vector<std::string> all;
@@ -168,6 +172,7 @@ private:
     std::string durable;
     std::vector<write> pending;
     int errors = 0; // each handle that was open reports them once
+    uint64_t bad_byte = ~uint64_t{0};
   };
   using names = std::map<std::string, std::shared_ptr<content>>;
   struct name_change {
@@ -184,8 +189,11 @@ private:
     result<size_t> read_at(char* to, size_t size, uint64_t offset, wait_mode mode) override {
       ++in_.reads;
       in_.read_bytes += size;
-      if (mode == wait_mode::no_wait && !in_.is_cached && in_.random_() % 8 == 0)
+      const bool is_bad = of_->bad_byte >= offset && of_->bad_byte - offset < size;
+      if (mode == wait_mode::no_wait
+          && (is_bad || in_.is_cold || (!in_.is_cached && in_.random_() % 8 == 0)))
         return error{errc::unavailable, "would wait"};
+      if (is_bad) return error{errc::io_failed, "input/output error"};
       if (offset >= of_->current.size()) return size_t{0};
       return of_->current.copy(to, size, offset);
     }

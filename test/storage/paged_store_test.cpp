@@ -1,4 +1,5 @@
 // What paged segments cost, and what becomes of their files.
+#include <algorithm>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -35,18 +36,21 @@ struct long_store {
 
   void open() {
     store.reset();
-    options.cache = std::make_shared<page_cache>(1 << 20);
+    options.cache = std::make_shared<page_cache>(cache_bytes);
     auto opened = stream_store::open(files, options);
     REQUIRE(opened);
     store = std::move(*opened);
   }
-  void keep_up() const {
+  void compact() const {
     REQUIRE(store->commit_here());
     while (const auto work = store->plan_compaction()) {
       REQUIRE(work->run());
       store->compacted(*work);
       REQUIRE(store->commit_here());
     }
+  }
+  void keep_up() const {
+    compact();
     while (store->has_settling_work())
       REQUIRE(store->wait_for_reads([this] { return store->settle(1000).needs_read; }));
     REQUIRE(store->commit_here());
@@ -72,10 +76,20 @@ struct long_store {
   }
 
   storage::test::faulty_file_system files{1};
+  size_t cache_bytes = 1 << 20;
   store_options options;
   std::unique_ptr<stream_store> store;
   std::vector<std::string> reported;
 };
+
+/// Adds 250,000 messages of one subject, whose chain still leads through paged segments.
+void add_dense_segments(long_store& s) {
+  s.options.segment_bytes = 4 << 20;
+  s.open();
+  for (int i = 0; i < 250'000; ++i)
+    s.store->append("dense", "", "", 1);
+  s.compact();
+}
 
 /// The file `<n>.idx` as release 0.2.0 wrote it.
 std::string released_summary(const stream_files& files, uint64_t number) {
@@ -121,9 +135,11 @@ TEST_CASE_METHOD(long_store, "paged store: a count near the end reads only the l
 }
 
 TEST_CASE_METHOD(long_store, "paged store: a replay takes an eighth of the cache") {
+  cache_bytes = 64 * 1024; // all slots take 30 KB
+  open();
   for (uint64_t i = 1; i <= 12'000; ++i)
     REQUIRE(read(i));
-  CHECK(options.cache->bytes() < (1 << 20) / 8 + 11 * 1000);
+  CHECK(options.cache->bytes() < cache_bytes / 8 + 10 * 1000);
   store.reset();
   CHECK(options.cache->bytes() == 0);
 }
@@ -240,4 +256,129 @@ TEST_CASE_METHOD(long_store, "paged store: it opens on a full disk without its i
   files.space = ~uint64_t{0};
   keep_up();
   CHECK_FALSE(store->segments()[0]->pages->is_in_memory());
+}
+
+TEST_CASE_METHOD(long_store, "paged store: the misses of a page that the disk refuses show") {
+  open();
+  files.refuse_reads(index_path(2), index_prefix::bytes + 1);
+  files.refuse_reads("s/2.seg", 200'000);
+  const auto miss = [this] {
+    REQUIRE(store->size_of(stream_seq{1500}).needs_read);
+    CHECK_FALSE(store->prefetch(stream_seq{1500})());
+  };
+  miss();
+  const uint64_t waits = store->page_waits();
+  files.read_bytes = 0;
+  for (int i = 0; i < 32; ++i)
+    miss();
+  CHECK(store->page_waits() == waits);
+  CHECK(files.read_bytes < 32 * (2 * 256 * 1024 + options.segment_bytes / 2)); // with read-ahead
+
+  SECTION("and another reader's record is fetched all the same") {
+    REQUIRE(store->size_of(stream_seq{1500}).needs_read);
+    const uint64_t loads = options.cache->loads();
+    CHECK_FALSE(store->prefetch(stream_seq{5000})());
+    CHECK(options.cache->loads() == loads + 2);
+  }
+  SECTION("until the disk gives the segment again") {
+    files.refuse_reads("s/2.seg", UINT64_MAX);
+    for (int failures = 0; !read(1500);)
+      REQUIRE(++failures < 16);
+    CHECK(read(1500)->time == 1500);
+  }
+}
+
+TEST_CASE_METHOD(long_store, "paged store: fetched pages wait for their reader") {
+  cache_bytes = 1;
+  open();
+  files.is_cold = true;
+  int misses = 0;
+  while (const auto missing = store->subject("k.7").needs_read) { // directory, then list
+    REQUIRE((++misses < 5 && store->prefetch(*missing)()));
+    options.cache->insert({0, misses}, std::make_shared<index_page>(), page_use::lookup);
+  }
+}
+
+TEST_CASE_METHOD(long_store, "paged store: a page of one kind is never taken for another") {
+  const index_file& index = *store->segments()[0]->pages;
+  page_request request{page_kind::slot_directory, index.head().slot_directory};
+  const page_ptr directory = *index.fetch(store->files(), request, true);
+  request.kind = page_kind::list;
+  CHECK(*index.fetch(store->files(), request, true) != directory);
+}
+
+TEST_CASE_METHOD(long_store, "paged store: an erasure makes no reader scan the segment") {
+  open();
+  REQUIRE((store->remove(stream_seq{5}, true) && store->commit_here()));
+  store->rest();
+  files.read_bytes = 0;
+  CHECK(*store->messages_from("*.7", stream_seq{100}) == 238);
+  CHECK(files.read_bytes < options.segment_bytes / 2);
+}
+
+TEST_CASE_METHOD(long_store, "paged store: an erasure reaches the index of a removed segment") {
+  files.is_cold = true;
+  store->rest();
+  REQUIRE(
+      store->wait_for_reads([this] { return store->remove_before(stream_seq{3000}).needs_read; }));
+  REQUIRE(store->commit_here());
+  REQUIRE((!files.open("s/1.seg") && files.contains("secret")));
+  REQUIRE(store->wait_for_reads([this] { return store->erase_removed(stream_seq{5}); }));
+  REQUIRE(store->commit_here());
+  CHECK_FALSE(files.contains("secret"));
+  files.is_cold = false;
+  keep_up();
+  CHECK((store->totals().subjects == 51 && reported.empty()));
+}
+
+TEST_CASE_METHOD(long_store, "paged store: a prefetch that outlives its store deletes nothing") {
+  open();
+  spoil_index(2);
+  const auto late = store->prefetch(stream_seq{1500});
+  open();
+  REQUIRE(late());
+  CHECK((files.open(index_path(2)) && reported.empty()));
+}
+
+TEST_CASE_METHOD(long_store, "paged store: a limit finds the slots at the front fetched") {
+  add_dense_segments(*this);
+  keep_up();
+  REQUIRE(store->remove_before(stream_seq{12'001}).value().messages == 12'000);
+  keep_up();
+  open();
+  files.is_cold = true;
+  int late = 0;
+  for (int turn = 0; turn < 400; ++turn) {
+    const stream_seq front = store->marks().live + 100;
+    REQUIRE(store->wait_for_reads([&] {
+      const auto missing = store->remove_before(front).needs_read;
+      late += missing && turn >= 100 ? 1 : 0;
+      return missing;
+    }));
+    while (store->has_settling_work())
+      REQUIRE(store->wait_for_reads([this] { return store->settle(1000).needs_read; }));
+  }
+  CHECK(late == 0);
+}
+
+TEST_CASE_METHOD(long_store, "paged store: long chains and fronts are passed in steps") {
+  add_dense_segments(*this);
+  REQUIRE(index_of(*store).is_unchaining());
+  uint64_t longest = 0;
+  REQUIRE(store->wait_for_reads([&] {
+    const uint64_t before = store->steps();
+    const auto missing = store->subject("dense").needs_read;
+    longest = std::max(longest, store->steps() - before);
+    return missing;
+  }));
+  CHECK(longest < 20'000);
+  CHECK(store->subject("dense").value()->messages == 250'000);
+
+  keep_up();
+  const auto& in = *std::ranges::max_element(store->segments(), {}, &segment::messages);
+  REQUIRE((in->is_paged() && in->messages > 100'000));
+  const stream_seq last = in->gaps->end() - 1;
+  CHECK(store->remove_before(last).needs_read);
+  CHECK(store->remove_before(last).value().messages == value(last) - 1);
+  CHECK(store->totals().bytes == (262'001 - value(last)) * store->size_of(5, 0, 0));
 }
