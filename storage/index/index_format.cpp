@@ -334,7 +334,7 @@ private:
 } // namespace
 
 size_t index_page::memory() const {
-  constexpr size_t overhead = 256; // this object, and its place in a cache
+  constexpr size_t overhead = 320; // this object, and its place in a cache
   return overhead + bytes.capacity() + children.capacity() * sizeof(child)
          + postings.capacity() * sizeof(page_place);
 }
@@ -349,7 +349,7 @@ bool slot_reader::position::next() {
     offset += take_u32(fields);
   }
   if (distance > UINT32_MAX || offset >= segment_index::max_offset || size < format::record_bytes
-      || size > format::max_record_bytes || passed == most_in_page)
+      || size > format::max_record_bytes || passed >= most_in_page)
     fields.fail();
   if (!fields.ok()) return false;
   ++passed;
@@ -358,24 +358,48 @@ bool slot_reader::position::next() {
   return true;
 }
 
-[[gnu::flatten]] bool slot_reader::seek(uint64_t distance) {
+void slot_reader::position::pass(uint64_t count) {
+  const std::string_view bytes = fields.rest();
+  uint64_t end = uint64_t{slot.offset} + slot.size, left = count;
+  size_t at = 0;
+  // Only numbers of two bytes, which records below 4 KiB have: byte_reader takes thrice the time.
+  for (; left > 0 && at + 2 <= bytes.size(); --left, at += 2) {
+    const uint64_t two = format::get<uint16_t>(&bytes[at]);
+    if ((two & 0x8081) != 0x80) break;
+    end += ((two & 0x7f) | two >> 8 << 7) / 4;
+  }
+  fields.bytes(at);
+  passed += static_cast<uint32_t>(count - left);
+  slot.distance += static_cast<uint32_t>(count - left);
+  slot.offset = static_cast<uint32_t>(std::min<uint64_t>(end, segment_index::max_offset));
+  slot.size = 0;
+}
+
+bool slot_reader::seek(uint64_t distance) {
+  if (at_.passed > 0 && distance - at_.slot.distance == 1 && at_.passed % slots_per_mark != 0)
+    at_.next();
+  return (at_.passed > 0 && at_.slot.distance == distance) || search(distance);
+}
+
+bool slot_reader::search(uint64_t distance) {
+  if (distance > UINT32_MAX) return false;
   const auto is_before = [distance](const position& one) {
     return one.passed == 0 || one.slot.distance <= distance;
   };
-  if (!marks_.empty() && (!is_before(at_) || distance - at_.slot.distance > slots_per_mark)) {
-    const position& mark = std::ranges::partition_point(marks_, is_before)[-1];
-    if (!is_before(at_) || mark.passed > at_.passed) at_ = mark;
+  marks_.reserve(most_in_page / slots_per_mark + 1);
+  if (marks_.empty()) marks_.push_back(at_);
+  if (const position& mark = std::ranges::partition_point(marks_, is_before)[-1];
+      !is_before(at_) || mark.passed > at_.passed)
+    at_ = mark;
+  while (at_.passed == 0 || at_.slot.distance < distance) {
+    if (at_.passed == marks_.size() * slots_per_mark) marks_.push_back(at_);
+    const uint64_t to_mark = slots_per_mark - at_.passed % slots_per_mark;
+    if (at_.passed > 0) at_.pass(std::min(distance - at_.slot.distance, to_mark) - 1);
+    if (at_.next()) continue;
+    at_ = marks_.front();
+    return false;
   }
-  position at = at_;
-  while (at.passed == 0 || at.slot.distance < distance) {
-    if (at.passed == marks_.size() * slots_per_mark) {
-      marks_.reserve(most_in_page / slots_per_mark + 1);
-      marks_.push_back(at);
-    }
-    if (!at.next()) break;
-  }
-  at_ = at;
-  return at.passed > 0 && at.slot.distance == distance;
+  return at_.slot.distance == distance;
 }
 
 [[gnu::flatten]] bool run_reader::next() {

@@ -88,8 +88,12 @@ private:
     uint32_t passed = 0;
     index_slot slot{};
     bool next();
+    /// Passes up to `count` slots without a gap before them. Only next() makes `slot` right again.
+    void pass(uint64_t count);
   };
   static constexpr uint32_t slots_per_mark = 64;
+
+  bool search(uint64_t distance);
 
   position at_;
   std::vector<position> marks_; // from which seek() has gone on, ascending

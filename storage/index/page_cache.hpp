@@ -9,8 +9,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
-#include <map>
 #include <mutex>
+#include <unordered_map>
 #include <utility>
 
 #include "storage/index/index_format.hpp"
@@ -48,11 +48,14 @@ private:
     std::list<key>::iterator place;
   };
 
-  std::map<key, cached>::iterator erase(std::map<key, cached>::iterator at);
+  /// Returns null if the page is not there.
+  cached* entry_of(key at);
+  void erase(key at);
+  static void dequeue(const cached& one);
 
   mutable std::mutex mutex_;
   const size_t budget_;
-  std::map<key, cached> pages_;
+  std::unordered_map<uint64_t, std::unordered_map<uint64_t, cached>> files_;
   queue lookups_, passes_;
   uint64_t loads_ = 0;
 };
