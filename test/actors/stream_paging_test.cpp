@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/jetstream/consumer/consumer_api.hpp"
+#include "actors/jetstream/requests/redrive_call.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "test/actors/stream_fixture.hpp"
 #include "test/catch.hpp"
@@ -265,6 +266,67 @@ TEST_CASE("stream paging: a limit per subject takes effect with a store that is 
   f.pass();
   CHECK(has(f.sent(), R"("seq":4)"));
   CHECK(f.messages() == 1);
+}
+
+TEST_CASE("stream paging: publishes wait for a limit that has fallen far behind") {
+  bool is_late = false;
+  const bool limits_bytes = GENERATE(false, true);
+  paging_stream s(
+      [&](stream_config& config) {
+        if (limits_bytes) config.max_bytes = 10 * 17;
+        else config.max_msgs = 10;
+      },
+      [&] { return is_late; });
+  stream_fixture& f = s.f;
+  is_late = true;
+  for (int n = 0; n < 20'000; ++n)
+    f.intake->publish({"a", "r", {}, {}}, f.now, f.out);
+  CHECK(f.core->store().totals().messages == 11 + 8 * items_per_step);
+  is_late = false;
+  f.pass();
+  CHECK(f.sent().find("error") == std::string::npos);
+  CHECK(f.core->store().totals().last == stream_seq{20'000});
+  CHECK(f.core->store().totals().messages == 10);
+}
+
+TEST_CASE("stream paging: a late limit causes no refusal at the account's limit") {
+  int calls_until_miss = 0;
+  paging_stream s([](stream_config& config) { config.max_msgs = 2; },
+                  [&] { return --calls_until_miss == 0; });
+  stream_fixture& f = s.f;
+  f.publish("a");
+  f.publish("a");
+  f.account->of(storage_type::file).limit = static_cast<int64_t>(f.core->store().totals().bytes);
+  calls_until_miss = 2; // the check gets the size of the first message, and its removal misses
+  f.intake->publish({"a", "r", {}, {}}, f.now, f.out);
+  REQUIRE(f.core->store().totals().messages == 3);
+  f.intake->publish({"a", "r", {}, {}}, f.now, f.out);
+  f.pass();
+  CHECK_FALSE(has(f.sent(), "error"));
+  CHECK(f.core->store().totals().first == stream_seq{3});
+}
+
+TEST_CASE("stream paging: a redrive pushes out no unfinished job while a limit is late") {
+  bool is_late = false;
+  paging_stream s([](stream_config& config) { config.max_msgs = 3; }, [&] { return is_late; });
+  stream_fixture& f = s.f;
+  for (int n = 0; n < 3; ++n)
+    f.publish("a");
+  s.call("CREATE.S.C", R"({"stream_name":"S","config":{"ack_policy":"explicit",)"
+                       R"("deliver_policy":"by_start_sequence","opt_start_seq":2}})");
+  REQUIRE(s.pull("C", 1) == "2 and 1 more;");
+  const auto redrive = [&] {
+    store_jobs asked{s.set->receipts().epoch()};
+    for (uint64_t letter = 1; letter <= 2; ++letter)
+      asked.jobs.push_back(redriven_job{"a", {}, {}, {}, {job_death{letter_id{letter}, "C"}}});
+    return serve_redrive(asked, *f.core, *s.set, f.now, f.out).value.value().refusals;
+  };
+  is_late = true;
+  CHECK(redrive().size() == 1);
+  is_late = false;
+  f.pass();
+  CHECK(has(redrive().at(1), "would drop"));
+  CHECK(f.core->store().totals().first == stream_seq{2});
 }
 
 } // namespace troupe::jetstream::test

@@ -29,7 +29,8 @@ std::vector<const consumer_core*> bystanders_of(std::vector<const consumer_core*
   return takers;
 }
 
-/// The newest message that `max_msgs` or `max_bytes` would remove for such growth, or 0.
+/// The newest message that `max_msgs` or `max_bytes` would remove for such growth, or 0. The stream
+/// has to be within both.
 storage::attempt<stream_seq> last_pushed_out(const stream_config& config,
                                              const storage::stream_store& store, bool adds_message,
                                              std::uint64_t size) {
@@ -147,6 +148,8 @@ struct redrive_call {
     std::uint64_t size = store.size_of(m.subject.size(), m.headers.size(), m.body.size());
     if (config.max_bytes > 0 && std::cmp_greater(size, config.max_bytes))
       return {"it is larger than the stream's max_bytes"};
+    if (const storage::step_result step = core.enforce_totals(); !step.is_done)
+      return {.needs_read = step.needs_read};
     const auto would_drop = [](const std::string& who) {
       return "the stream is full, and would drop a job that " + who
              + " yet to finish: repeat the command later, or raise the stream's limits";

@@ -15,6 +15,11 @@ bool rolls_up_many(const incoming_message& m) {
   return m.said.rollup == rollup_kind::subject && has_wildcard(m.subject);
 }
 
+bool is_beyond_limits(const stream_config& config, std::uint64_t messages, std::uint64_t bytes) {
+  return (config.max_msgs > 0 && messages > limit_of(config.max_msgs))
+         || (config.max_bytes > 0 && bytes > limit_of(config.max_bytes));
+}
+
 bool is_hash_of(std::string_view id, std::string_view text) {
   return storage::is_hashed_id(id) && storage::hash_of_id(id) == storage::hash_of_id(text);
 }
@@ -206,7 +211,32 @@ objection stream_core::check(incoming_message& m, const batch_prefix* batch, std
     transforms_.rename(m, now);
   if (config_.retention == retention_policy::interest)
     m.is_wanted = is_wanted_ && is_wanted_(m.subject);
+  if (late_trim_) [[unlikely]]
+    if (objection found = await_trim(m, batch)) return found;
   return note_refusal(check_publish(checked(), m, batch, now));
+}
+
+objection stream_core::check_arrival(incoming_message& m) {
+  if (late_trim_) [[unlikely]]
+    if (objection found = await_trim(m, nullptr)) return found;
+  return note_refusal(check_batch_arrival(checked(), m));
+}
+
+/// The stream may grow by a bounded surplus, but not near a limit of storage: the checks of those
+/// count on the trim. The trim is repeated here so that the miss counts as one of a page.
+objection stream_core::await_trim(const incoming_message& m, const batch_prefix* batch) {
+  constexpr std::uint64_t max_surplus_messages = 8 * items_per_step, max_surplus_bytes = 8 << 20;
+  const storage::store_state all = store_->totals();
+  const auto more = static_cast<std::int64_t>(
+      max_surplus_bytes + (batch != nullptr ? batch->bytes : 0)
+      + store_->size_of(m.subject.size(), m.headers.size(), m.body.size()));
+  if (all.messages < late_trim_->messages + max_surplus_messages
+      && all.bytes < late_trim_->bytes + max_surplus_bytes && usage_->account_has_room(more)
+      && usage_->server().has_room(more))
+    return {};
+  const std::optional<stream_seq> missing = trim_totals();
+  if (!missing) return {};
+  return publish_result{publish_result::outcome::needs_read, *missing};
 }
 
 objection stream_core::note_refusal(objection found) {
@@ -359,10 +389,7 @@ std::optional<stream_seq> stream_core::trim_totals() {
   constexpr std::size_t passed_at_once = 16 * items_per_step;
   const storage::store_state all = store_->totals();
   std::uint64_t messages = all.messages, bytes = all.bytes;
-  const auto exceeds = [&] {
-    return (config_.max_msgs > 0 && messages > limit_of(config_.max_msgs))
-           || (config_.max_bytes > 0 && bytes > limit_of(config_.max_bytes));
-  };
+  const auto exceeds = [&] { return is_beyond_limits(config_, messages, bytes); };
   stream_seq stays = all.first;
   std::optional<stream_seq> missing;
   for (; messages > 0 && exceeds() && all.messages - messages < passed_at_once;
@@ -375,24 +402,35 @@ std::optional<stream_seq> stream_core::trim_totals() {
     bytes -= size.known;
   }
   exceeds_totals_ = messages > 0 && exceeds();
-  if (stays == all.first) return missing;
-  if (const auto late = store_->remove_before(stays).needs_read) {
-    exceeds_totals_ = true;
-    return late;
+  if (stays != all.first) {
+    if (const auto late = store_->remove_before(stays).needs_read) {
+      exceeds_totals_ = true;
+      missing = late;
+    } else {
+      note_removals();
+    }
   }
-  note_removals();
+  if (!missing) late_trim_.reset();
+  else if (!late_trim_) late_trim_ = stream_size{all.messages, all.bytes};
   return missing;
 }
 
+storage::step_result stream_core::enforce_totals() {
+  const std::optional<stream_seq> missing = exceeds_totals_ ? trim_totals() : std::nullopt;
+  return {!exceeds_totals_, missing};
+}
+
 void stream_core::begin_trimming() {
-  exceeds_totals_ = discards_old();
+  const storage::store_state all = store_->totals();
+  exceeds_totals_ = discards_old() && is_beyond_limits(config_, all.messages, all.bytes);
+  late_trim_.reset();
   subject_trim_.reset();
   const std::uint64_t keep = limit_of(config_.max_msgs_per_subject);
-  if (keep > 0 && store_->totals().messages > keep) subject_trim_.emplace().keep = keep;
+  if (keep > 0 && all.messages > keep) subject_trim_.emplace().keep = keep;
 }
 
 std::optional<stream_seq> stream_core::trim() {
-  std::optional<stream_seq> missing = exceeds_totals_ ? trim_totals() : std::nullopt;
+  std::optional<stream_seq> missing = enforce_totals().needs_read;
   if (exceeds_totals_ || !subject_trim_) return missing;
   missing = store_->purge(*subject_trim_, items_per_step);
   if (subject_trim_->done) subject_trim_.reset();

@@ -52,11 +52,12 @@ public:
 
   /// check(), then append(). A rollup of many subjects takes several calls.
   publish_result accept(incoming_message& m, std::int64_t now, held_answers& out);
-  /// Transforms the subject and runs the publish checks. Changes only the message.
+  /// Transforms the subject and runs the publish checks. Changes only the message, but may first
+  /// repeat a trim that has missed a page.
   objection check(incoming_message& m, const batch_prefix* batch, std::int64_t now);
-  objection check_arrival(incoming_message& m) {
-    return note_refusal(check_batch_arrival(checked(), m));
-  }
+  objection check_arrival(incoming_message& m);
+  /// Takes a step towards `max_msgs` and `max_bytes`. It is done once the stream is within both.
+  storage::step_result enforce_totals();
   /// Stores or skips a message that has passed check().
   publish_result append(const incoming_message& m, std::int64_t now, held_answers& out);
 
@@ -148,6 +149,10 @@ private:
     std::int64_t last_time = 0; // no schedule has fired since, or it would have stored a message
   };
 
+  struct stream_size {
+    std::uint64_t messages, bytes;
+  };
+
   checked_stream checked() {
     return {config_, *store_, *usage_, ids_, clock_, zones_, last_id_, disk_is_full_};
   }
@@ -169,6 +174,8 @@ private:
   /// These two return the store's miss, and leave the work due.
   std::optional<stream_seq> trim_totals();
   std::optional<stream_seq> trim();
+  /// Returns the miss of a late trim, if this message has to wait for it.
+  objection await_trim(const incoming_message& m, const batch_prefix* batch);
   void apply_paging();
   std::int64_t settle_due() const {
     return settle_due_ == never && store_->has_settling_work() ? 0 : settle_due_;
@@ -201,6 +208,7 @@ private:
   zone_cache zones_;
   std::optional<timer_scan> scan_;
   bool exceeds_totals_ = false;                        // max_msgs or max_bytes, possibly
+  std::optional<stream_size> late_trim_;               // when the trim began to miss pages
   std::optional<storage::purge_request> subject_trim_; // to max_msgs_per_subject
   std::optional<storage::purge_request> rollup_;       // of the client's message that waits
   // Steady times. A busy stream does not expire in each of its turns.
