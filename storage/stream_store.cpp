@@ -325,7 +325,7 @@ std::optional<stream_seq> stream_store::erase_removed(stream_seq sequence) {
 attempt<removed> stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
-  if (sequence > marks.live && lacks_page()) return {{}, front()};
+  if (sequence > marks.live && sequence < marks.next && lacks_page()) return {{}, front()};
   const std::optional<segment_rest> paged_rest = upkeep_.prepare_front(sequence);
   if (!paged_rest) return {{}, front()};
   if (recorder_ && sequence > marks.live) recorder_->on_remove_before(sequence, marks.next);

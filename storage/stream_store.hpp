@@ -167,7 +167,8 @@ public:
   /// Returns the miss.
   [[nodiscard]] std::optional<stream_seq> erase_removed(stream_seq sequence);
   /// Everything before `sequence`, which may lie behind the last one: then the next message gets
-  /// it. O(removed segments + messages of one segment); the subjects follow in settle().
+  /// it. O(removed segments + messages of one segment); the subjects follow in settle(). The
+  /// removal of all messages never misses.
   attempt<removed> remove_before(stream_seq sequence);
   /// Removes up to about `at_most` messages, or looks at as many subjects. Returns the miss.
   [[nodiscard]] std::optional<stream_seq> purge(purge_request& request, size_t at_most);

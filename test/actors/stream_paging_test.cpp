@@ -329,4 +329,19 @@ TEST_CASE("stream paging: a redrive pushes out no unfinished job while a limit i
   CHECK(f.core->store().totals().first == stream_seq{2});
 }
 
+TEST_CASE("stream paging: interest without consumers empties the stream before it is reopened") {
+  paging_stream s([](stream_config&) {}, [] { return true; });
+  stream_fixture& f = s.f;
+  for (int n = 0; n < 3; ++n)
+    f.publish("a");
+  f.config.retention = retention_policy::interest;
+  f.core->change(f.config, f.now);
+  s.set->on_new_retention();
+  REQUIRE(f.core->is_on_hold());
+  s.set.reset();
+  f.restart();
+  CHECK(f.core->store().totals().messages == 0);
+  CHECK(f.core->store().totals().last == stream_seq{3});
+}
+
 } // namespace troupe::jetstream::test

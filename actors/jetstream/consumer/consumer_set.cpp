@@ -339,6 +339,11 @@ void consumer_set::sweep(std::string_view filter) {
   sweep_end_ = stream_.store().marks().next;
 }
 
+void consumer_set::on_new_retention() {
+  sweep();
+  if (consumers_.empty() && stream_.awaits_resident_store()) retain();
+}
+
 void consumer_set::sweep_subjects_of(const consumer_core& consumer) {
   const std::vector<std::string>& filters = consumer.cursor().filters();
   sweep(filters.size() == 1 ? std::string_view{filters.front()} : any_tail);

@@ -147,6 +147,9 @@ public:
 
   /// Interest may have ended for any message that matches the filter: clean() looks at them.
   void sweep(std::string_view filter = any_tail);
+  /// Begins the sweep after an update of the stream's retention. Without consumers it has to
+  /// precede a reopening, since a stream that is loaded without any keeps its messages.
+  void on_new_retention();
   /// A bounded part of the removals that retention has left, and of the counts of loaded consumers.
   request_step clean();
 

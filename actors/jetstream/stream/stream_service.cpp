@@ -83,7 +83,8 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   for (const auto& [name, one] : consumers_->offline())
     log::error("{}: consumer '{}' is offline: {}", label_of(setup_), name, one.reason);
   // A crash may have interrupted a sweep. Damage may have cost a consumer, whose messages stay.
-  if (is_whole && !consumers_->all().empty()) consumers_->sweep();
+  const bool is_owed = std::exchange(owes_sweep_, false);
+  if (is_whole && (is_owed || !consumers_->all().empty())) consumers_->sweep();
   setup_.manager->set_consumers(consumers_->public_count());
   announced_ = commits.committed();
   for (const carried_pull& one : std::exchange(setup_.inherited_pulls, {}))
@@ -133,7 +134,8 @@ void stream_service::subscribe() {
 void stream_service::change(const stream_config& config) {
   const bool other_retention = config.retention != core_->config().retention;
   core_->change(config, read_time());
-  if (other_retention) consumers_->sweep();
+  if (other_retention) consumers_->on_new_retention();
+  if (other_retention && (core_->awaits_resident_store() || !life_.is_sound())) owes_sweep_ = true;
   consumers_->fit_to_stream();
   sources_->configure();
   subscribe();
@@ -195,6 +197,7 @@ void stream_service::release() {
   unload();
   intake_.reset();
   waiting_messages_ = 0;
+  owes_sweep_ = false;
 }
 
 // Messages.

@@ -199,6 +199,7 @@ private:
   std::int64_t budget_ = 0;                // for deliveries ...
   std::uint64_t budget_turn_ = 0;          // ... in this turn
   std::int64_t worked_at_ = 0;             // wall
+  bool owes_sweep_ = false;                // the retention has changed ahead of the next `load`
   delivery_share share_;
   struct {
     bool intake = false, requests = false, retention = false, sources = false, tenant = false;
