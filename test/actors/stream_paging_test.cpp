@@ -52,11 +52,15 @@ struct paging_stream final : stream_port, consumer_listener, delivery_sink {
       all += one;
     return all;
   }
-  std::string call(const std::string& subject, const std::string& body) {
+  consumer_answer step(const std::string& subject, const std::string& body,
+                       consumer_progress& progress) {
     const std::string whole = "$JS.API.CONSUMER." + subject;
+    return serve_consumer_call(
+        {parse_api_subject(whole), {}, body, f.facts, limits, f.now, progress}, *set);
+  }
+  std::string call(const std::string& subject, const std::string& body) {
     for (consumer_progress progress;;) {
-      const consumer_answer said = serve_consumer_call(
-          {parse_api_subject(whole), {}, body, f.facts, limits, f.now, progress}, *set);
+      const consumer_answer said = step(subject, body, progress);
       if (f.follow(said.step)) return said.body;
     }
   }
@@ -177,6 +181,10 @@ private:
   paging_stream& s_;
   std::mt19937_64 random_;
 };
+
+constexpr const char* consumer_of_b_by_time =
+    R"({"stream_name":"S","config":{"ack_policy":"explicit","filter_subject":"b",)"
+    R"("deliver_policy":"by_start_time","opt_start_time":"2020-01-01T00:00:00Z"}})";
 
 void limit_by_seed(stream_config& config, uint64_t seed) {
   if (seed % 5 == 1) config.max_msgs = 150;
@@ -342,6 +350,21 @@ TEST_CASE("stream paging: interest without consumers empties the stream before i
   f.restart();
   CHECK(f.core->store().totals().messages == 0);
   CHECK(f.core->store().totals().last == stream_seq{3});
+}
+
+TEST_CASE("stream paging: a consumer call gives up on a disk that cannot be read") {
+  paging_stream s([](stream_config&) {}, [] { return false; });
+  stream_fixture& f = s.f;
+  f.publish("a");
+  s.set.reset();
+  f.restart();
+  s.set.emplace(*f.core, nullptr, consumer_settings{"S", "", "hash"}, s, s);
+  f.files.fails_reads = true;
+  consumer_progress progress;
+  std::string response;
+  for (int n = 0; n < 200 && response.empty(); ++n)
+    response = s.step("CREATE.S.C", consumer_of_b_by_time, progress).body;
+  CHECK(has(response, "cannot be read from the disk"));
 }
 
 } // namespace troupe::jetstream::test

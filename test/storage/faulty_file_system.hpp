@@ -33,6 +33,7 @@ public:
   /// readable, and reach the disk only if they are written again.
   uint64_t drop_sync_after = ~uint64_t{0};
   bool can_allocate = true; // otherwise allocate() succeeds and reserves nothing
+  bool fails_reads = false; // with EIO
 
   uint64_t syncs = 0, reads = 0, read_bytes = 0;
   bool is_cached = false; // no read would have to wait
@@ -189,6 +190,7 @@ private:
     result<size_t> read_at(char* to, size_t size, uint64_t offset, wait_mode mode) override {
       ++in_.reads;
       in_.read_bytes += size;
+      if (in_.fails_reads) return error{errc::io_failed, "input/output error"};
       const bool is_bad = of_->bad_byte >= offset && of_->bad_byte - offset < size;
       if (mode == wait_mode::no_wait
           && (is_bad || in_.is_cold || (!in_.is_cached && in_.random_() % 8 == 0)))

@@ -429,9 +429,7 @@ consumer_answer reset_consumer(const consumer_call& call, consumer_set& consumer
   return confirm_change(call, consumers);
 }
 
-} // namespace
-
-consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& consumers) {
+consumer_answer serve_consumer_step(const consumer_call& call, consumer_set& consumers) {
   if (auto why = check_required_api_level(call.headers, config::jetstream_api_level))
     return refused(call, *why);
   if (!call.progress.changed.empty()) return confirm_change(call, consumers);
@@ -456,6 +454,20 @@ consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& con
   if (what == api_call::consumer_reset) return reset_consumer(call, consumers, *consumer);
   if (const auto step = make_exact(call, consumers, *consumer); !step.is_done) return after(step);
   return {consumer_response(what, consumer->info(call.now))};
+}
+
+} // namespace
+
+consumer_answer serve_consumer_call(const consumer_call& call, consumer_set& consumers) {
+  const storage::stream_store& store = consumers.stream().store();
+  const std::uint64_t waits = store.page_waits();
+  consumer_answer response = serve_consumer_step(call, consumers);
+  const stream_seq missing = response.step.sequence;
+  if (!call.progress.reads.is_hopeless(missing, call.now, store.page_waits() > waits))
+    return response;
+  // All later calls of the stream wait behind this one. A consumer that it has created stays.
+  consumers.delay_answer(nullptr);
+  return refused(call, make_api_error(api_errc::stream_general_error, unreadable_text(missing)));
 }
 
 } // namespace troupe::jetstream

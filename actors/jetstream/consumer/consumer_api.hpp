@@ -32,6 +32,7 @@ struct consumer_progress {
   bool has_compared_filters = false;
   std::optional<storage::subject_filters> filters; // of `asked`
   std::optional<consumer_listing> listing;
+  read_attempts reads;
 };
 
 struct consumer_call {
