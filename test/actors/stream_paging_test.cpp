@@ -367,4 +367,17 @@ TEST_CASE("stream paging: a consumer call gives up on a disk that cannot be read
   CHECK(has(response, "cannot be read from the disk"));
 }
 
+TEST_CASE("stream paging: a start by time is found with one page for each attempt") {
+  int calls = 0;
+  paging_stream s([](stream_config&) {}, [&] { return ++calls % 2 == 0; });
+  for (const char* subject : {"a", "b", "a"})
+    s.f.publish(subject);
+  calls = 0;
+  consumer_progress progress;
+  for (int n = 0; n < 20 && s.set->find("C") == nullptr; ++n)
+    s.f.follow(s.step("CREATE.S.C", consumer_of_b_by_time, progress).step);
+  REQUIRE(s.set->find("C") != nullptr);
+  CHECK(s.set->find("C")->ack_floor() == stream_seq{1});
+}
+
 } // namespace troupe::jetstream::test

@@ -65,21 +65,39 @@ bool is_beyond_scope(const consumer_call& call, std::string_view name, consumer_
 /// neither behind `from` nor the last of the stream. Only a displayed number depends on it, which
 /// is not worth a long turn.
 storage::attempt<stream_seq> first_match(const consumer_config& config,
-                                         const storage::stream_store& store, stream_seq from) {
-  constexpr uint64_t most_subjects = 4096;
-  if (store.totals().subjects > most_subjects || config.filters().empty()) return {from};
-  const stream_seq last = store.totals().last;
-  storage::message_count count{stream_seq{}};
+                                         const storage::stream_store& store,
+                                         time_start_search& search) {
+  constexpr uint64_t most_subjects = 4096, max_steps = 2 * most_subjects;
+  if (store.totals().subjects > most_subjects || config.filters().empty()
+      || search.steps >= max_steps)
+    return {search.from};
   const storage::subject_filters filters{config.filters()};
-  const storage::step_result step = store.advance(count, filters, 2 * most_subjects);
-  if (!step.is_done) return {from, step.needs_read};
-  const stream_seq first = count.first();
-  return {first > from && first < last ? first : from};
+  const uint64_t before = store.steps();
+  const storage::step_result step = store.advance(search.count, filters, max_steps - search.steps);
+  search.steps += store.steps() - before;
+  if (!step.is_done) return {search.from, step.needs_read};
+  const stream_seq first = search.count.first();
+  return {first > search.from && first < search.last ? first : search.from};
+}
+
+/// Keeps its progress at a miss: a small cache may not have the pages of both searches at once.
+answer<stream_seq> start_by_time(const consumer_config& config, const storage::stream_store& store,
+                                 std::optional<time_start_search>& search) {
+  using outcome = storage::search_result::outcome;
+  if (!search) {
+    const auto first = store.first_at(config.opt_start_time.value_or(api_time{}).unix_ns());
+    if (first.what == outcome::needs_read) return {{}, {}, first.sequence};
+    if (first.what != outcome::found) return {store.totals().last + 1};
+    search = time_start_search{first.sequence, store.totals().last};
+  }
+  const storage::attempt<stream_seq> match = first_match(config, store, *search);
+  if (match.needs_read) return {{}, {}, match.needs_read};
+  search.reset();
+  return {match.known};
 }
 
 answer<stream_seq> start_of(const consumer_config& config, const stream_core& stream,
                             consumer_progress& progress) {
-  using outcome = storage::search_result::outcome;
   const storage::stream_store& store = stream.store();
   const storage::store_state state = store.totals();
   const auto find_lasts = [&]() -> storage::step_result {
@@ -108,13 +126,9 @@ answer<stream_seq> start_of(const consumer_config& config, const stream_core& st
     start = stream_seq{std::min(config.opt_start_seq, highest_start)};
     break;
   case deliver_policy::by_start_time:
-    const auto first = store.first_at(config.opt_start_time.value_or(api_time{}).unix_ns());
-    if (first.what == outcome::needs_read) return {{}, {}, first.sequence};
-    start = state.last + 1;
-    if (first.what != outcome::found) break;
-    const storage::attempt<stream_seq> match = first_match(config, store, first.sequence);
-    if (match.needs_read) return {{}, {}, match.needs_read};
-    start = match.known;
+    const answer<stream_seq> found = start_by_time(config, store, progress.by_time);
+    if (!found.value) return {{}, {}, found.needs_read};
+    start = *found.value;
     break;
   }
   return {std::max(start, state.first)};

@@ -21,11 +21,22 @@ struct consumer_listing {
   std::size_t cost = 0;                  // of the configurations so far
 };
 
+/// The search for the first matching message from a start time on.
+struct time_start_search {
+  stream_seq from{}; // the first message that is not older
+  stream_seq last{}; // of the stream, when the search began
+  std::uint64_t steps = 0;
+  storage::message_count count{stream_seq{}, storage::message_count::changes::unreported};
+};
+
 /// How far a call has come that takes several steps.
 struct consumer_progress {
-  std::optional<lasts_range_search> lasts; // for the start of a new consumer
-  std::string changed;                     // this consumer is changed, and only the answer is left
-  std::string headers;                     // of that answer
+  // For the start of a new consumer.
+  std::optional<lasts_range_search> lasts;
+  std::optional<time_start_search> by_time;
+
+  std::string changed; // this consumer is changed, and only the answer is left
+  std::string headers; // of that answer
   stream_seq reset_to{};
   stream_seq front{}; // of the stream, when the call first waited for an exact count
   std::optional<create_consumer_request> asked;
