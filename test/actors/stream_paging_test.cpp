@@ -380,4 +380,46 @@ TEST_CASE("stream paging: a start by time is found with one page for each attemp
   CHECK(s.set->find("C")->ack_floor() == stream_seq{1});
 }
 
+TEST_CASE("stream paging: an update that allows paging again does not end the hold") {
+  paging_stream s([](stream_config&) {}, [] { return false; });
+  s.set.reset();
+  stream_fixture& f = s.f;
+  for (int n = 0; n < 3; ++n)
+    f.publish("a");
+  REQUIRE(f.core->store().commit_here());
+  stream_config forbidding = f.config;
+  forbidding.allow_rollup_hdrs = true;
+  f.core->change(forbidding, f.now);
+  f.config.max_msgs = 1;
+  f.core->change(f.config, f.now);
+  CHECK(f.core->is_on_hold());
+  CHECK(f.core->store().totals().messages == 3);
+  f.core->replace(f.open(), true);
+  CHECK_FALSE(f.core->is_on_hold());
+  f.pass();
+  CHECK(f.core->store().totals().messages == 1);
+}
+
+TEST_CASE("stream paging: the backlog of a hold asks for a pause before it refuses a message") {
+  paging_stream s([](stream_config&) {}, [] { return false; });
+  s.set.reset();
+  stream_fixture& f = s.f;
+  f.config.allow_rollup_hdrs = true;
+  f.core->change(f.config, f.now);
+  const std::string body(2048, 'x');
+  uint64_t published = 0;
+  for (; published < 10'000 && !f.intake->is_backlog_long(); ++published)
+    f.intake->publish({"a", "r", {}, body}, f.now, f.out);
+  CHECK(published < 10'000);
+  CHECK(f.sent().empty());
+  REQUIRE(f.core->store().commit_here());
+  f.core->replace(f.open(), true);
+  while (f.core->store().totals().messages < published) {
+    REQUIRE(f.intake->is_catching_up());
+    f.intake->advance(f.now, f.out);
+  }
+  CHECK_FALSE(f.intake->is_catching_up());
+  CHECK_FALSE(f.intake->is_backlog_long());
+}
+
 } // namespace troupe::jetstream::test

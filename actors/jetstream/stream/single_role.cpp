@@ -63,6 +63,12 @@ void single_role::on_failure(bool) {
 
 bool single_role::give_up_files() {
   if (!std::exchange(has_flushed_, true)) {
+    // An ack behind the flush would be lost, and steady double acks would keep the files busy. A
+    // wrong clock may come right before the files are given up, so the consumers go on then.
+    if (s_.core.awaits_resident_store()) {
+      s_.service.consumers()->end_requests(pull_statuses::leadership_change);
+      s_.service.stop_consumers();
+    }
     s_.service.save_progress();
     commits_->flush();
     s_.turns.next_turn();
@@ -85,8 +91,8 @@ void single_role::begin_turn() {
   if (s_.core.take_sync_demand() && s_.setup.tools->sync_interval == nanos{}
       && is_lazy_stream(s_.core.config()))
     commits_->sync();
-  if (s_.life.is_sound() || s_.core.is_on_hold()) return;
-  s_.service.refuse_requests();
+  if (s_.life.is_sound()) return;
+  if (!s_.core.is_on_hold()) s_.service.refuse_requests();
   send_answers(commits_->give_up());
 }
 

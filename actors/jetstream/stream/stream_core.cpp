@@ -52,6 +52,7 @@ retired_ids stream_core::replace(opened_store store, bool keeps_ids) {
   retired_ids retired{std::move(store.ids),
                       store_ ? store_->ids().take_ledger() : storage::id_ledger{}};
   store_ = std::move(store.store);
+  awaits_resident_store_ = false;
   apply_paging();
   last_unstamped_ = store_->totals().last;
   ++generation_;
@@ -88,7 +89,7 @@ void stream_core::change(stream_config config, std::int64_t now) {
 void stream_core::apply_paging() {
   const bool is_allowed = may_page(config_);
   store_->set_paging(is_allowed);
-  awaits_resident_store_ = !is_allowed && store_->is_paged();
+  if (!is_allowed && store_->is_paged()) awaits_resident_store_ = true;
 }
 
 void stream_core::note_removals() {

@@ -122,8 +122,9 @@ public:
 
   storage::stream_store& store() { return *store_; }
   const storage::stream_store& store() const { return *store_; }
-  /// The store is paged, which the configuration no longer allows. Until replace() brings another,
-  /// no message may be checked or stored, and advance() must not be called.
+  /// A configuration has forbidden paging while the store was paged. Until replace() brings
+  /// another store, no message may be checked or stored, and advance() must not be called. A later
+  /// update does not end that, since the files may be given up already.
   bool awaits_resident_store() const { return awaits_resident_store_; }
   /// Publishes, requests and deliveries wait until the clock is known or the files are open again.
   bool is_on_hold() const {

@@ -17,6 +17,7 @@ void stream_intake::publish(const published_message& m, std::int64_t now, held_a
   backlog_.push_back({std::string(m.subject), std::string(m.reply), std::string(m.headers),
                       std::string(m.body), m.senders, m.stamp});
   backlog_bytes_ += backlog_.back().bytes();
+  if (core_.is_on_hold()) left_from_hold_ = backlog_.size();
 }
 
 std::optional<stream_seq> stream_intake::take(const published_message& published, std::int64_t now,
@@ -67,7 +68,7 @@ void stream_intake::refuse(const published_message& m, const api_error& why, hel
 void stream_intake::give_back_waiting(const std::function<void(const published_message&)>& take) {
   for (const waiting_message& m : std::exchange(backlog_, {}))
     if (m.senders == nullptr) take(m.view());
-  backlog_bytes_ = 0;
+  backlog_bytes_ = left_from_hold_ = 0;
 }
 
 std::int64_t stream_intake::next_due() const {
@@ -109,6 +110,7 @@ blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) 
     core_.zones().trim();
     budget.spend(1 + m.bytes() / 1024);
     backlog_bytes_ -= m.bytes();
+    if (left_from_hold_ > 0) --left_from_hold_;
   }
   return {};
 }

@@ -50,6 +50,10 @@ public:
   /// A refusal would overtake the messages that wait for a read.
   bool has_backlog() const { return !backlog_.empty(); }
   bool is_backlog_full() const { return backlog_bytes_ > max_backlog_bytes; }
+  /// Returns whether publishers have to be held back, so that the backlog does not get full.
+  bool is_backlog_long() const { return backlog_bytes_ > max_backlog_bytes / 4; }
+  /// Returns whether messages still wait that have arrived while the core was on hold.
+  bool is_catching_up() const { return left_from_hold_ > 0; }
   bool has_atomic_batches() const { return atomic_.has_open(); }
   atomic_batches& atomic() { return atomic_; }
   fast_batches& fast() { return fast_; }
@@ -93,6 +97,7 @@ private:
   /// order.
   std::list<waiting_message> backlog_;
   std::size_t backlog_bytes_ = 0;
+  std::size_t left_from_hold_ = 0; // the first ones of the backlog
   read_attempts backlog_reads_, core_reads_;
   std::int64_t core_paused_until_ = 0; // steady
 };

@@ -256,7 +256,7 @@ void stream_service::take_message(const routing::message& m, const publish_stamp
     if (!why || !is(*why, api_errc::stream_too_many_requests)) inlet_.on_probe(stamp);
     return;
   }
-  if (life_.is_sound() && !has_room()) held_.hold(m.producer);
+  if ((life_.is_sound() || core_->is_on_hold()) && !has_room()) held_.hold(m.producer);
   const std::optional<api_error> why = refusal_of(m.producer);
   published_message taken = published(m);
   if (stamp.number != 0) {
@@ -348,8 +348,9 @@ bool stream_service::work() {
   if (!divert_) alarm_.not_after(inlet_.advance());
   if (keeper_) keeper_->begin_turn();
   if (requests_.has_redrive()) host_.check_disk();
-  // A small request may have a large answer, which a leader has to hold.
-  if (!blocked_.requests && commits_->takes_deliveries())
+  // A small request may have a large answer, which a leader has to hold. After a hold, a request
+  // must not overtake the publishes before it.
+  if (!blocked_.requests && commits_->takes_deliveries() && !intake_->is_catching_up())
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
   if (keeper_) alarm_.not_after(requests_.release_parked());
   if (!blocked_.sources) {

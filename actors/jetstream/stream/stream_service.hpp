@@ -71,6 +71,8 @@ public:
   std::uint64_t uncommitted_messages() const { return waiting_messages_; }
   /// The stream ends: waiting clients hear why.
   void end_requests(bool is_deleted);
+  /// The consumers take no more acks or pulls until the next `load`.
+  void stop_consumers() { supervisor_.stop_all(); }
   std::vector<carried_pull> list_pulls();
   /// For the stream's next actor.
   std::vector<carried_pull> take_pulls();
@@ -121,7 +123,8 @@ public:
   void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
   /// No publisher would be held back.
   bool has_room() const {
-    return !life_.holds_publisher(backlog()) && !host_.holds_publishers() && !outruns_budget();
+    return !life_.holds_publisher(backlog()) && !intake_->is_backlog_long()
+           && !host_.holds_publishers() && !outruns_budget();
   }
   void take_diverted(const routing::message& m, const publish_stamp& stamp);
   /// Another actor follows. `close` fills the result.
@@ -145,6 +148,7 @@ public:
   void refuse_requests() {
     inlet_.seal();
     requests_.refuse_all(failure());
+    held_.release();
   }
 
 private:
