@@ -31,6 +31,16 @@ raft::peer_status voter_with(std::uint64_t node, raft::reluctance reluctant) {
 
 } // namespace
 
+TEST_CASE("handover: the service's backlog precedes the messages that the relay still has") {
+  relay_core relay;
+  relay.add(relayed("c"), 0ms);
+  relay.put_first({relayed("a"), relayed("b")});
+  relay.begin(raft::term_number{1});
+  relay.add(relayed("d"), 0ms);
+  CHECK(bodies_from(relay) == "abcd");
+  CHECK(relay.bytes() == 0);
+}
+
 TEST_CASE("handover: the successor takes its own messages after the last note, and each once") {
   relay_core old, next;
   old.begin(raft::term_number{1});

@@ -1,5 +1,6 @@
 #include "actors/jetstream/handover/message_relay.hpp"
 
+#include <list>
 #include <set>
 #include <string>
 #include <utility>
@@ -54,11 +55,13 @@ void message_relay::unsubscribe() {
 
 void message_relay::begin(const std::function<void()>& close_service) {
   const std::set<std::string> of_consumers = s_.service.consumer_filters();
-  s_.service.give_back_waiting([this](const published_message& m) {
-    core_.add({std::string(m.subject), std::string(m.reply), std::string(m.headers).append(m.body),
-               static_cast<std::uint32_t>(m.headers.size()), false},
-              now());
+  std::list<relayed_message> backlog;
+  s_.service.give_back_waiting([&backlog](const published_message& m) {
+    backlog.push_back({std::string(m.subject), std::string(m.reply),
+                       std::string(m.headers).append(m.body),
+                       static_cast<std::uint32_t>(m.headers.size()), false});
   });
+  core_.put_first(std::move(backlog));
   const std::vector<std::string>& subjects = s_.core.config().subjects;
   const std::string_view group = s_.service.inlet().queue();
   subjects_.move_to(group);

@@ -39,6 +39,12 @@ void relay_core::begin(raft::term_number term) {
   succeeded_at_.reset();
 }
 
+void relay_core::put_first(std::list<relayed_message> older) {
+  for (const relayed_message& m : older)
+    bytes_ += relayed_bytes(m);
+  passed_.splice(passed_.begin(), older);
+}
+
 void relay_core::keep_batches(staged_batches all, stream_seq last, raft::log_index log_end) {
   batches_ = {last, {}, log_end};
   batches_term_ = term_;

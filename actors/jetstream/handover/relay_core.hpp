@@ -33,6 +33,8 @@ public:
   // The old leader.
 
   void begin(raft::term_number term);
+  /// Takes back the messages that the service has not stored. They precede all that wait here.
+  void put_first(std::list<relayed_message> older);
   /// The open atomic batches after the drain, the stream's last sequence and the log's last index.
   void keep_batches(staged_batches all, stream_seq last, raft::log_index log_end);
   std::size_t batch_count() const { return batches_.open.size(); }

@@ -28,6 +28,16 @@ void disk_pace::on_turn(raft::log_index committed, raft::log_index durable, nano
   awaited_since_ = now;
 }
 
+std::string_view reason_for(raft::reluctance own, bool is_cut_off, bool is_unfit_for_update) {
+  if (own == raft::reluctance::slow_disk && is_unfit_for_update)
+    return "it has to reopen its files for an update";
+  if (own == raft::reluctance::slow_disk && is_cut_off) return "its leaf remote is down";
+  if (own == raft::reluctance::slow_disk) return "its disk is slower than those of its peers";
+  if (own == raft::reluctance::leaving) return "its server is about to stop";
+  return own == raft::reluctance::full_disk ? "its disk is full, or its server at its limit"
+                                            : "its files are damaged";
+}
+
 std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> peers,
                                           raft::reluctance below, std::uint64_t spread) {
   const auto rank = [spread](const raft::peer_status& peer) {

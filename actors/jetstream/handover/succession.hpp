@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string_view>
 
 #include "actors/raft/raft_core.hpp"
 
@@ -31,6 +32,10 @@ private:
   raft::log_index awaited_{}, seen_{};
   nanos awaited_since_{}, late_for_{}, slow_until_ = nanos::min();
 };
+
+/// Returns the log's text for a leader's own reluctance. The flags tell the causes of `slow_disk`
+/// apart.
+std::string_view reason_for(raft::reluctance own, bool is_cut_off, bool is_unfit_for_update);
 
 /// The fittest voter, if it is less reluctant than `below`. `spread` chooses among equals.
 std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> peers,

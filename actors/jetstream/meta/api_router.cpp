@@ -370,7 +370,11 @@ void api_router::give_up_stream(const routed_ptr& r) {
   const raft::node_id replica = replica_of(*stream);
   const bool are_all_up = std::ranges::all_of(
       stream->peers, [this](raft::node_id peer) { return context_.port.is_up(peer); });
-  if (replica == raft::node_id{} || (!are_all_up && r->what.call != api_call::stream_info))
+  // A leader postpones an update while its followers reopen their files for it.
+  const bool is_postponed = r->route.purpose == request_purpose::updated
+                            && leader_of(*r->request->account, *stream) != raft::node_id{};
+  if (replica == raft::node_id{} || is_postponed
+      || (!are_all_up && r->what.call != api_call::stream_info))
     return r->refuse(lacking(*r, api_errc::cluster_not_avail, stream->peers));
   pass(r, replica, request_purpose::last_resort);
 }

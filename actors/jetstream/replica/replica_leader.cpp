@@ -16,6 +16,12 @@ namespace {
 /// Its configuration is the version, a line feed and the stream's JSON.
 constexpr std::string_view config_entry_name = ">config";
 
+/// The followers learn of an update from the catalog, and then report that they reopen their files.
+constexpr std::chrono::milliseconds wait_for_followers_catalogs{300};
+/// Several times as long as a reopening takes.
+constexpr std::chrono::seconds min_wait_for_reopening{10};
+constexpr std::chrono::microseconds wait_per_reopened_message{3};
+
 } // namespace
 
 replica_leader::replica_leader(const replica_parts& stream, const leader_parts& group)
@@ -79,15 +85,19 @@ void replica_leader::load_config(const std::vector<storage::stored_consumer>& st
   const std::string_view text = entry->config;
   std::from_chars(text.data(), text.data() + text.size(), version_);
   auto config = read_stream_config(text.substr(text.find('\n') + 1));
-  if (config) return s_.core.follow(std::move(*config));
   // A later version from the catalog replaces it in `update_config`.
-  if (s_.setup.place.version <= version_)
+  if (!config && !has_unstaged_update())
     throw std::runtime_error(unsupported_text(config.error().context));
+  if (!config) return;
+  if (has_unstaged_update()) s_.core.follow_outdated(std::move(*config));
+  else s_.core.follow(std::move(*config));
 }
 
 void replica_leader::update_config() {
   const stream_setup& wanted = s_.setup;
-  if (is_draining_ || wanted.place.version <= version_) return;
+  if (is_draining_ || !has_unstaged_update()) return;
+  if (s_.core.would_reopen_for(wanted.config)) return postpone_update();
+  wants_successor_at_ = reopens_at_ = nanos::max();
   version_ = wanted.place.version;
   const std::string text = std::to_string(version_) + '\n' + to_json(wanted.config);
   if (config_number_ != storage::consumer_number{}) g_.log.update(config_number_, text);
@@ -95,6 +105,19 @@ void replica_leader::update_config() {
   log_.tie_log();
   version_after_ = g_.member.last().index + 1; // `seal` follows in this turn
   s_.service.change(wanted.config);
+}
+
+void replica_leader::postpone_update() {
+  const nanos now = s_.turns.home().now();
+  if (reopens_at_ == nanos::max()) {
+    const auto messages = static_cast<std::int64_t>(s_.core.store().totals().messages);
+    wants_successor_at_ = now + wait_for_followers_catalogs;
+    reopens_at_ = now;
+    if (g_.member.members().voters.size() > 1)
+      reopens_at_ += min_wait_for_reopening + messages * wait_per_reopened_message;
+  }
+  for (const nanos due : {wants_successor_at_, reopens_at_})
+    if (now < due) s_.alarm.not_after(due);
 }
 
 // Turns.

@@ -2,7 +2,9 @@
 // of each turn as one entry, and sends a turn's output once the group has confirmed it.
 //
 // The configuration in force stands in the consumer log as `>config`, so that no later leader
-// applies limits which the stream has left behind.
+// applies limits which the stream has left behind. A leader with a paged store does not stage an
+// update that ends paging. It serves on while the followers reopen their files, and leaves the
+// update to the first of them.
 //
 // Part of `stream_replica`. Its owner checks `still_leads` before each call.
 #pragma once
@@ -60,11 +62,20 @@ public:
   nanos stalled_since() const { return log_.stalled_since(); }
   /// Of the configuration; 0 while a newer one is not committed.
   std::uint64_t committed_version() const { return version_after_ ? 0 : version_; }
+  /// Returns whether the catalog has a newer configuration than the log.
+  bool has_unstaged_update() const { return s_.setup.place.version > version_; }
+  /// Returns whether it has postponed an update, and a follower that is ready should take over.
+  bool wants_successor() const { return s_.turns.home().now() >= wants_successor_at_; }
+  /// Returns whether it has to drain and reopen its files, even without a successor.
+  bool must_reopen() const {
+    return s_.core.awaits_resident_store() || s_.turns.home().now() >= reopens_at_;
+  }
 
 private:
   void load_config(const std::vector<storage::stored_consumer>& stored);
   /// Stages the stream's configuration if the catalog has a newer one than the log.
   void update_config();
+  void postpone_update();
   void seal();
   void count_traffic(std::size_t messages, std::size_t entry_bytes);
   void tell_pulls();
@@ -87,6 +98,7 @@ private:
   std::uint64_t version_ = 0;                    // of the staged configuration
   std::optional<raft::log_index> version_after_; // the entry that has it, until that is committed
   std::uint64_t full_links_ = 0;                 // by reactor
+  nanos wants_successor_at_ = nanos::max(), reopens_at_ = nanos::max(); // see `postpone_update`
   bool is_draining_ = false, has_passed_pulls_ = false, owes_entry_ = false;
 };
 

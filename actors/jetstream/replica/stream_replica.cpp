@@ -19,14 +19,6 @@ namespace {
 /// silence, and a follower without which there is no quorum gets its transfer.
 constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
 
-std::string_view reason_for(raft::reluctance own, bool is_cut_off) {
-  if (own == raft::reluctance::slow_disk && is_cut_off) return "its leaf remote is down";
-  if (own == raft::reluctance::slow_disk) return "its disk is slower than those of its peers";
-  if (own == raft::reluctance::leaving) return "its server is about to stop";
-  return own == raft::reluctance::full_disk ? "its disk is full, or its server at its limit"
-                                            : "its files are damaged";
-}
-
 raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) {
   group_setup& group = *stream.group;
   raft::member_setup out;
@@ -107,11 +99,9 @@ void stream_replica::on_failure(bool lacks_space) {
 }
 
 bool stream_replica::give_up_files() {
-  if (leader_ && leader_->still_leads() && s_.core.awaits_resident_store()) {
-    // It stages nothing more, so its entries are soon committed and answered.
-    if (!leader_->is_clean() || leader_->is_draining()) return false;
-    relay_.begin([this] { s_.service.close(); });
-  }
+  // The leader drains first; see `consider_handover`.
+  if (leader_ && leader_->still_leads() && s_.core.awaits_resident_store()) return false;
+  is_reopening_for_update_ = s_.core.awaits_resident_store();
   begin_recall();
   drop_files();
   return true;
@@ -227,6 +217,8 @@ void stream_replica::follow() {
   }
   repair_.advance(*follower_, *files_, leader_.has_value());
   check_files();
+  if (s_.core.awaits_resident_store()) return;
+  if (member_.applied().index >= member_.committed()) is_reopening_for_update_ = false;
   if (!leader_ && is_whole() && member_.may_serve()) lead();
 }
 
@@ -472,7 +464,9 @@ void stream_replica::follow_wish() {
 
 void stream_replica::end_leadership() {
   handover_.end();
+  const bool has_update = leader_ && leader_->has_unstaged_update();
   leader_.reset();
+  if (has_update) on_change();
 }
 
 void stream_replica::stop_leading() {
@@ -504,7 +498,12 @@ raft::reluctance stream_replica::reluctance() const {
   if (failure_ != none) return failure_;
   if (room_.is_disk_full() || room_.is_at_limit()) return full_disk;
   if (is_finishing_ || tools_.is_leaving()) return leaving;
-  return pace_.is_slow(now()) || is_cut_off() ? slow_disk : none;
+  return pace_.is_slow(now()) || is_cut_off() || is_unfit_for_update() ? slow_disk : none;
+}
+
+bool stream_replica::is_unfit_for_update() const {
+  return is_reopening_for_update_ || s_.core.awaits_resident_store()
+         || (leader_ && leader_->wants_successor());
 }
 
 void stream_replica::consider_handover() {
@@ -520,8 +519,9 @@ void stream_replica::consider_handover() {
     own = raft::reluctance::none;
   if (handover_.choose({peers, own, leader_.has_value(), is_whole(), is_finishing_}, now()))
     log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
-              tools_.name_of(*handover_.successor()), reason_for(own, is_cut_off()));
-  if (leader_ && (handover_.successor() || is_finishing_)) begin_drain();
+              tools_.name_of(*handover_.successor()),
+              reason_for(own, is_cut_off(), is_unfit_for_update()));
+  if (leader_ && (handover_.successor() || is_finishing_ || leader_->must_reopen())) begin_drain();
   else if (handover_.successor()) hand_over(*handover_.end());
 }
 
@@ -537,7 +537,7 @@ bool stream_replica::may_be_succeeded() const {
 void stream_replica::begin_drain() {
   if (!handover_.begin_drain(relay_.is_busy() || s_.service.is_in_mid_work(), now()))
     return s_.alarm.not_after(handover_.drains_by());
-  if (handover_.successor() && rules_in_force.relays_messages)
+  if ((handover_.successor() || !is_finishing_) && rules_in_force.relays_messages)
     relay_.begin([this] { leader_->drain(); });
   else leader_->drain();
 }

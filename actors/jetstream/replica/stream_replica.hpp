@@ -84,6 +84,8 @@ private:
   void read_for_peer(std::optional<stream_seq> missing);
   raft::reluctance reluctance() const;
   bool is_cut_off() const { return tools_.cut_off->contains(s_.setup.account->name()); }
+  /// Returns whether an update has ended paging, and this replica is not ready to serve without.
+  bool is_unfit_for_update() const;
   void consider_handover();
   /// Its handover has not failed yet, and another voter runs.
   bool may_be_succeeded() const;
@@ -133,6 +135,7 @@ private:
   handover_core handover_{value(s_.setup.group->id)};
   lead_offer offer_{s_, member_, handover_};
   bool is_finishing_ = false, is_log_full_ = false;
+  bool is_reopening_for_update_ = false;              // until it has caught up again
   bool has_been_current_ = false;                     // with these files
   raft::reluctance failure_ = raft::reluctance::none; // of a write
   bool is_reading_ = false;                           // for a peer

@@ -87,9 +87,8 @@ void stream_core::change(stream_config config, std::int64_t now) {
 }
 
 void stream_core::apply_paging() {
-  const bool is_allowed = may_page(config_);
-  store_->set_paging(is_allowed);
-  if (!is_allowed && store_->is_paged()) awaits_resident_store_ = true;
+  store_->set_paging(may_page(config_));
+  if (would_reopen_for(config_)) awaits_resident_store_ = true;
 }
 
 void stream_core::note_removals() {
@@ -100,10 +99,14 @@ void stream_core::note_removals() {
 // Following.
 
 void stream_core::follow(stream_config config) {
+  follow_outdated(std::move(config));
+  apply_paging();
+}
+
+void stream_core::follow_outdated(stream_config config) {
   config_ = std::move(config);
   transforms_ = stream_transforms(config_);
   store_->set_compression(config_.compression == store_compression::s2);
-  apply_paging();
   ids_.set_window(config_.duplicate_window);
 }
 

@@ -83,6 +83,8 @@ public:
 
   /// The configuration for deduplication and compression; limits are not applied.
   void follow(stream_config config);
+  /// The same for a configuration that an update is to replace: it neither begins nor ends paging.
+  void follow_outdated(stream_config config);
   void on_followed(const storage::message_view& m);
   /// Call it before the store has the message.
   void republish_followed(const storage::message_view& m, held_answers& out);
@@ -122,6 +124,9 @@ public:
 
   storage::stream_store& store() { return *store_; }
   const storage::stream_store& store() const { return *store_; }
+  bool would_reopen_for(const stream_config& next) const {
+    return store_->is_paged() && !may_page(next);
+  }
   /// A configuration has forbidden paging while the store was paged. Until replace() brings
   /// another store, no message may be checked or stored, and advance() must not be called. A later
   /// update does not end that, since the files may be given up already.
