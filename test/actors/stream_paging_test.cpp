@@ -11,6 +11,7 @@
 
 #include "actors/jetstream/consumer/consumer_api.hpp"
 #include "actors/jetstream/requests/redrive_call.hpp"
+#include "actors/jetstream/source/source_set.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "test/actors/stream_fixture.hpp"
 #include "test/catch.hpp"
@@ -36,7 +37,7 @@ struct paging_stream final : stream_port, consumer_listener, delivery_sink {
   }
 
   bool has_interest(std::string_view) const override { return true; }
-  void post(notice) override {}
+  void post(notice what) override { posted = std::move(what); }
   void on_added(consumer_core&) override {}
   void on_updated(consumer_core&) override {}
   void on_removed(consumer_core&) override {}
@@ -88,6 +89,7 @@ struct paging_stream final : stream_port, consumer_listener, delivery_sink {
   consumer_limits limits;
   std::optional<consumer_set> set;
   std::string delivered;
+  notice posted; // the last one
 };
 
 /// The same seed leads to the same calls, as long as the answers are the same.
@@ -420,6 +422,44 @@ TEST_CASE("stream paging: the backlog of a hold asks for a pause before it refus
   }
   CHECK_FALSE(f.intake->is_catching_up());
   CHECK_FALSE(f.intake->is_backlog_long());
+}
+
+TEST_CASE("stream paging: a source keeps its consumer and its order while a copy waits") {
+  int misses = 0;
+  paging_stream s(
+      [](stream_config& config) {
+        config.max_msgs = 2;
+        config.sources.emplace_back().name = "O";
+      },
+      [&] { return misses-- > 0; });
+  stream_fixture& f = s.f;
+  source_set sources(source_host{*f.core, s, "A", ""}, nullptr);
+  sources.configure();
+  for (int step = 0; step < 10 && s.posted.to.empty(); ++step)
+    sources.advance(f.now);
+  sources.on_message(
+      s.posted.reply,
+      {"", "", "", R"({"config":{"ack_policy":"none"},"delivered":{"stream_seq":0}})"}, f.now,
+      f.out);
+  sources.advance(f.now);
+  REQUIRE(sources.inboxes().size() == 1);
+  const std::string inbox = *sources.inboxes().begin();
+  const auto deliver = [&](int n) {
+    sources.on_message(inbox, {"a", fmt::format("$JS.ACK.O.c.1.{0}.{0}.1.9", n), "", "x"}, f.now,
+                       f.out);
+  };
+  deliver(1);
+  deliver(2);
+  f.account->of(storage_type::file).limit = static_cast<int64_t>(f.core->store().totals().bytes);
+  misses = 500;
+  for (int n = 3; n <= 5; ++n)
+    deliver(n);
+  REQUIRE(f.core->store().totals().last == stream_seq{2});
+  while (!f.follow(sources.drain_backlog(f.now, f.out))) {
+  }
+  sources.advance(f.now);
+  CHECK(f.core->store().totals().last == stream_seq{5});
+  CHECK(sources.inboxes().contains(inbox));
 }
 
 } // namespace troupe::jetstream::test

@@ -354,9 +354,11 @@ void source_core::on_delivery(const published_message& m, const ack_subject& abo
   if (collides(about)) return on_collision(about, now);
   if (about.stream_seq > at_.sequence) {
     publish_result how = copy(m, about, host_.stream.clock().wall(now), out);
-    const bool needs_read = how.what == publish_result::outcome::needs_read;
-    if (needs_read) host_.wanted_read = how.seq;
-    if (needs_read || how.what == publish_result::outcome::refused) {
+    if (how.what == publish_result::outcome::needs_read) {
+      host_.wanted_read = how.seq;
+      return;
+    }
+    if (how.what == publish_result::outcome::refused) {
       lag_ = about.pending + 1;
       return retry(std::move(how.why), now);
     }

@@ -66,7 +66,7 @@ public:
   stream_source_info info(std::int64_t now) const;
 
   /// `m` came to the inbox, with the subject that it has in the origin. `out` is published after
-  /// the commit.
+  /// the commit. If this sets the host's `wanted_read`, the caller has to repeat the message.
   void on_message(const published_message& m, std::int64_t now, held_answers& out);
   /// Any answer, also "no responders", came to `probe_inbox`.
   void on_probe_answered(std::int64_t now) { retry(error_, now); }

@@ -12,6 +12,8 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t scanned_at_once = 4096;
+/// A source notices the gap that a dropped message leaves, and asks again.
+constexpr std::size_t max_waiting_copy_bytes = 32 << 20;
 /// A pass visits all sources and renews their subscriptions. With more sources than this, only so
 /// many act in one pass, and a rest follows it.
 constexpr std::size_t sources_per_pass = 128;
@@ -213,15 +215,41 @@ void source_set::on_stream_deleted() {
 
 void source_set::on_message(std::string_view to, const published_message& m, std::int64_t wall,
                             held_answers& out) {
+  if (backlog_.empty() && !dispatch(to, m, wall, out)) return;
+  if (backlog_bytes_ > max_waiting_copy_bytes) return;
+  backlog_.push_back({std::string(to), std::string(m.subject), std::string(m.reply),
+                      std::string(m.headers), std::string(m.body)});
+  backlog_bytes_ += backlog_.back().bytes();
+}
+
+request_step source_set::drain_backlog(std::int64_t wall, held_answers& out) {
+  const storage::stream_store& store = host_.stream.store();
+  for (step_budget budget; !backlog_.empty(); backlog_.pop_front()) {
+    if (!budget) return {request_step::outcome::again};
+    const waiting_copy& m = backlog_.front();
+    const std::uint64_t waits = store.page_waits();
+    const auto missing = dispatch(m.to, {m.subject, m.reply, m.headers, m.body}, wall, out);
+    const bool is_dropped = backlog_reads_.is_hopeless(missing, host_.stream.clock().steady(wall),
+                                                       store.page_waits() > waits);
+    if (missing && !is_dropped) return {request_step::outcome::needs_read, *missing};
+    budget.spend(1 + m.bytes() / 1024);
+    backlog_bytes_ -= m.bytes();
+  }
+  return {};
+}
+
+std::optional<stream_seq> source_set::dispatch(std::string_view to, const published_message& m,
+                                               std::int64_t wall, held_answers& out) {
   const std::int64_t now = host_.stream.clock().steady(wall);
   const auto at = by_inbox_.find(to);
-  if (at == by_inbox_.end()) return;
+  if (at == by_inbox_.end()) return std::nullopt;
   source_core& source = *at->second;
   if (source.probe_inbox() == to) {
     deadline_ = 0;
-    return source.on_probe_answered(now);
+    source.on_probe_answered(now);
+    return std::nullopt;
   }
-  if (source.inbox() != to) return;
+  if (source.inbox() != to) return std::nullopt;
   const std::uint64_t before = source.position().sequence;
   const bool had_caught_up = source.has_caught_up();
   const bool was_saved = source.newest_copy() <= saved_until_;
@@ -231,13 +259,12 @@ void source_set::on_message(std::string_view to, const published_message& m, std
   const bool may_know_identity = source.inbox() != to && sources_.contains("");
   if (source.position().sequence != before || may_know_identity)
     checkpoint_at_ = std::min(checkpoint_at_, later_by(now, checkpoint_delay));
+  return std::exchange(host_.wanted_read, std::nullopt);
 }
 
 request_step source_set::advance(std::int64_t wall) {
   const std::int64_t now = host_.stream.clock().steady(wall);
   inbox_changes_.clear();
-  if (const auto seq = std::exchange(host_.wanted_read, std::nullopt))
-    return {request_step::outcome::needs_read, *seq};
   // The turn that has made so many sources is long enough.
   if (rests_until_ == 0 && sources_.size() > sources_per_pass)
     rests_until_ = later_by(now, rest_per_source * std::ssize(sources_));

@@ -11,8 +11,10 @@
 // Pure; arguments and results are wall times.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -44,7 +46,9 @@ public:
   /// `to`: the inbox. Called in the middle of a match.
   void on_message(std::string_view to, const published_message& m, std::int64_t wall,
                   held_answers& out);
-  /// A bounded part of the work that is due.
+  /// Takes a bounded part of the messages that have had to wait for a read.
+  request_step drain_backlog(std::int64_t wall, held_answers& out);
+  /// A bounded part of the other work that is due.
   request_step advance(std::int64_t wall);
   std::int64_t next_deadline() const {
     return host_.stream.clock().wall(std::min(std::max(deadline_, rests_until_), checkpoint_at_));
@@ -78,6 +82,17 @@ private:
     inbox_entry of_inbox, of_probe;
   };
 
+  struct waiting_copy {
+    std::string to, subject, reply, headers, body;
+    std::size_t bytes() const {
+      return sizeof(*this) + to.size() + subject.size() + reply.size() + headers.size()
+             + body.size();
+    }
+  };
+
+  /// Gives the message to its source. Returns the miss if the message has to be repeated.
+  std::optional<stream_seq> dispatch(std::string_view to, const published_message& m,
+                                     std::int64_t wall, held_answers& out);
   /// An empty inbox has no entry.
   void index_inbox(source_core& source, inbox_entry& entry, std::string_view inbox);
   request_step scan();
@@ -90,6 +105,10 @@ private:
   storage::consumer_log* log_;
   std::map<std::string, indexed_source> sources_; // by source_key(); the mirror has the empty key
   inbox_index by_inbox_;
+  /// The first one waits for a read. Requests of flow control wait too, which stops the origins.
+  std::list<waiting_copy> backlog_;
+  std::size_t backlog_bytes_ = 0;
+  read_attempts backlog_reads_;
   std::vector<std::pair<std::string, bool>> inbox_changes_;
   std::set<std::string> unplaced_;     // their positions are being searched
   std::set<std::string> unknown_;      // of those, the ones that the stream had when it was opened
