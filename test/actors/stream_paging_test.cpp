@@ -12,6 +12,7 @@
 #include "actors/jetstream/consumer/consumer_api.hpp"
 #include "actors/jetstream/requests/redrive_call.hpp"
 #include "actors/jetstream/source/source_set.hpp"
+#include "actors/jetstream/stream/stream_report.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "test/actors/stream_fixture.hpp"
 #include "test/catch.hpp"
@@ -460,6 +461,28 @@ TEST_CASE("stream paging: a source keeps its consumer and its order while a copy
   sources.advance(f.now);
   CHECK(f.core->store().totals().last == stream_seq{5});
   CHECK(sources.inboxes().contains(inbox));
+}
+
+TEST_CASE("stream paging: a report names the miss that hides a consumer's oldest message") {
+  int misses = 0;
+  paging_stream s([](stream_config&) {}, [&] { return misses-- > 0; });
+  for (const char* subject : {"a", "b", "a"})
+    s.f.publish(subject);
+  s.call("CREATE.S.C",
+         R"({"stream_name":"S","config":{"ack_policy":"explicit","filter_subject":"b"}})");
+  s.set->restart(*s.set->find("C"), "");
+  misses = 3;
+  stream_info info;
+  info.ts = api_time::at(s.f.now);
+  uint64_t oldest = 0;
+  for (int n = 0; n < 10 && oldest == 0; ++n) {
+    stream_report report(info);
+    if (const auto missing = report.add_one(*s.set, "C"))
+      REQUIRE(s.f.core->store().prefetch(*missing)());
+    oldest = report.take()->oldest.sequence;
+  }
+  CHECK(oldest == 2);
+  CHECK(misses < 0);
 }
 
 } // namespace troupe::jetstream::test

@@ -54,7 +54,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
       [this](const begin_snapshot& order) { return take_snapshot(order); },
       [this](const read_snapshot& order) {
         check_snapshots();
-        if (order.has_failed) turns_.soon(); // a replica repairs the damage
+        if (order.has_failed) look_for_damage(order.from);
         return std::make_shared<snapshot_piece>(service_.snapshots().read(order));
       },
       [this](const end_snapshot& order) { service_.snapshots().end(order.id); },
@@ -244,7 +244,11 @@ caf::result<stream_snapshot_ptr> stream_actor::report(const report_stream& wante
   stream_report next = role_->begin_report(describe(), wanted);
   consumer_set* consumers = service_.consumers();
   if (consumers != nullptr && !wanted.consumer.empty()) {
-    next.add_one(*consumers, wanted.consumer);
+    const std::optional<stream_seq> missing = next.add_one(*consumers, wanted.consumer);
+    if (missing && life_.is_sound()) {
+      const auto read = [fetch = core_->store().prefetch(*missing)] { static_cast<void>(fetch()); };
+      static_cast<void>(turns_.fill_cache(read, [] {})); // the next report tries again
+    }
     return next.take();
   }
   if (!wanted.with_consumers || consumers == nullptr || next.add_some(*consumers))
@@ -283,6 +287,14 @@ void stream_actor::check_snapshots() {
   if (service_.sends_snapshot()
       && service_.snapshots().check(life_.is_sound(), core_->usage().server()))
     alarm_.not_after(home().now() + interval);
+}
+
+void stream_actor::look_for_damage(stream_seq seq, unsigned attempts) {
+  turns_.soon(); // a replica repairs the damage
+  if (!life_.is_sound() || !core_->store().is_paged() || attempts == 0) return;
+  if (const auto m = core_->store().read(seq); !m && m.error().code == errc::unavailable)
+    turns_.read_elsewhere(core_->store(), seq,
+                          [this, seq, attempts] { look_for_damage(seq, attempts - 1); });
 }
 
 // The end of a turn.

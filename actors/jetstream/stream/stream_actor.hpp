@@ -81,6 +81,9 @@ private:
 
   caf::typed_response_promise<snapshot_head_ptr> take_snapshot(const begin_snapshot& order);
   void check_snapshots();
+  /// Reads a message that a snapshot could not read, so that the store notes its damage. The
+  /// snapshot tries that too, but cannot wait for a page.
+  void look_for_damage(stream_seq seq, unsigned attempts = 8);
 
   void work();
   void fail(const std::exception_ptr& why);

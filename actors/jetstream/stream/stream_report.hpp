@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,14 +53,18 @@ public:
     }
     return true;
   }
-  void add_one(consumer_set& consumers, std::string_view name) {
+  /// Adds one consumer with its oldest message. Returns the miss that has kept that unknown; the
+  /// next report goes on from there.
+  [[nodiscard]] std::optional<stream_seq> add_one(consumer_set& consumers, std::string_view name) {
+    using outcome = storage::search_result::outcome;
     consumer_core* const one = consumers.find(name);
-    if (one == nullptr) return;
+    if (one == nullptr) return std::nullopt;
     out_->consumers.push_back(one->info(out_->info.ts.unix_ns()));
     add_jobs(*one);
     if (one->order() != nullptr) out_->keys = one->order()->notable_keys();
     const storage::search_result oldest = one->oldest_message();
-    if (oldest.what != storage::search_result::outcome::found) return;
+    if (oldest.what == outcome::needs_read) return oldest.sequence;
+    if (oldest.what != outcome::found) return std::nullopt;
     out_->oldest.sequence = value(oldest.sequence);
     out_->oldest.read_time = [locate = consumers.stream().store().place_later(oldest.sequence)] {
       const result<storage::place> at = locate();
@@ -67,6 +72,7 @@ public:
       const auto message = at ? at->read(buffer, storage::wait_mode::may_wait) : at.error();
       return message ? message->time : 0;
     };
+    return std::nullopt;
   }
   void add(std::vector<consumer_info> consumers) { out_->consumers = std::move(consumers); }
   std::shared_ptr<const observe::stream_snapshot> take() { return std::move(out_); }
