@@ -224,7 +224,8 @@ void stream_store::adopt_new_pages() {
 
 /// The leader takes its entry at the end of each turn, so the caller finds room after its prefetch.
 bool stream_store::defers_removal(stream_seq sequence) const {
-  if (!recorder_ || !recorder_->is_full_of_paged_removals() || !is_paged(sequence)) return false;
+  if (!recorder_ || !recorder_->is_full_of_paged_removals() || !may_be_paged(sequence))
+    return false;
   ++page_waits_;
   return true;
 }
@@ -262,7 +263,7 @@ std::optional<removed> stream_store::remove_known(stream_seq sequence, std::stri
   if (defers_removal(sequence)) return std::nullopt;
   const auto facts = upkeep_.prepare(sequence, subject);
   if (!facts) return std::nullopt;
-  const bool needs_pages = is_paged(sequence) || facts->last_paged != stream_seq{};
+  const bool needs_pages = may_be_paged(sequence) || facts->last_paged != stream_seq{};
   if (recorder_) recorder_->on_remove(sequence, subject, erase, needs_pages);
   return remove_unrecorded(sequence, subject, *facts, erase);
 }

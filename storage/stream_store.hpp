@@ -374,6 +374,10 @@ private:
     return is_page_withheld_ || sequence < index_.resident_from();
   }
   bool pages() const { return options_.pages && options_.cache; }
+  /// Returns whether a follower may have paged the message: each replica pages by itself.
+  bool may_be_paged(stream_seq sequence) const {
+    return is_paged(sequence) || (pages() && sequence < index_.segments.back()->index.first());
+  }
   /// Returns whether the first resident segment can be paged now.
   bool can_page() const;
   void page_full_segments();

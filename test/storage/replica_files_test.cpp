@@ -431,3 +431,24 @@ TEST_CASE("replica: an entry has a bounded number of removals for which follower
   two.replicate();
   CHECK(two.follower.store->totals().messages == 0);
 }
+
+TEST_CASE("replica: a leader that has paged nothing yet bounds the removals of an entry too") {
+  replica_pair two;
+  two.leader.options.pages = true;
+  two.leader.options.cache = std::make_shared<page_cache>(0);
+  two.leader.options.segment_bytes = 4096;
+  REQUIRE(two.leader.open());
+  two.leader.files->lead();
+  for (size_t appended = 0; appended < entry_recorder::max_paged_removals + 500; appended += 50) {
+    two.append(50);
+    two.replicate();
+    REQUIRE(two.leader.write());
+  }
+  REQUIRE_FALSE(two.leader.store->is_paged());
+
+  purge_request request;
+  request.filter = "a.*";
+  CHECK(two.leader.store->purge(request, SIZE_MAX));
+  CHECK(request.total.messages >= entry_recorder::max_paged_removals);
+  CHECK_FALSE(request.done);
+}
