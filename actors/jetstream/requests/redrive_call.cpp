@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "protocol/client/go_quote.hpp"
 #include "protocol/subject/subject.hpp"
@@ -50,10 +51,18 @@ storage::attempt<stream_seq> last_pushed_out(const stream_config& config,
   return {last};
 }
 
+struct job_passes {};
+struct job_refused {
+  std::string why;
+};
+/// Nothing has changed, and the job has to be repeated.
+struct job_waits {
+  std::optional<stream_seq> needs_read{};
+};
+using job_verdict = std::variant<job_passes, job_refused, job_waits>;
+
 struct redrive_call {
   using outcome = answer<redrive_response>;
-  /// The value is empty if the job passes. Without a value nothing has changed.
-  using refusal = answer<std::string>;
 
   stream_core& core;
   consumer_set& consumers;
@@ -125,10 +134,13 @@ struct redrive_call {
     for (const redriven_job& job : asked.jobs) {
       if (!budget || out.epoch != asked.epoch) break;
       budget.spend(1 + (job.headers.size() + job.body.size()) / 1024);
-      refusal said = store_job(job, asked.is_forced);
-      if (!said.value && out.refusals.empty()) return {.needs_read = said.needs_read};
-      if (!said.value) break;
-      out.refusals.push_back(std::move(*said.value));
+      const job_verdict verdict = store_job(job, asked.is_forced);
+      if (const auto* waits = std::get_if<job_waits>(&verdict)) {
+        if (out.refusals.empty()) return {.needs_read = waits->needs_read};
+        break;
+      }
+      const auto* refused = std::get_if<job_refused>(&verdict);
+      out.refusals.push_back(refused != nullptr ? refused->why : std::string());
     }
     return {std::move(out)};
   }
@@ -141,15 +153,15 @@ struct redrive_call {
 
   /// A redrive outruns the workers. A limit that discards old messages would then remove jobs whose
   /// letters are deleted already.
-  refusal check_room(const incoming_message& m, const std::vector<job_death>& deaths,
-                     const std::vector<const consumer_core*>& takers, bool is_forced) {
+  job_verdict check_room(const incoming_message& m, const std::vector<job_death>& deaths,
+                         const std::vector<const consumer_core*>& takers, bool is_forced) {
     const stream_config& config = core.config();
     const storage::stream_store& store = core.store();
     std::uint64_t size = store.size_of(m.subject.size(), m.headers.size(), m.body.size());
     if (config.max_bytes > 0 && std::cmp_greater(size, config.max_bytes))
-      return {"it is larger than the stream's max_bytes"};
+      return job_refused{"it is larger than the stream's max_bytes"};
     if (const storage::step_result step = core.enforce_totals(); !step.is_done)
-      return {.needs_read = step.needs_read};
+      return job_waits{step.needs_read};
     const auto would_drop = [](const std::string& who) {
       return "the stream is full, and would drop a job that " + who
              + " yet to finish: repeat the command later, or raise the stream's limits";
@@ -160,13 +172,14 @@ struct redrive_call {
         there.messages > 0 && std::cmp_greater_equal(there.messages, config.max_msgs_per_subject);
     if (replaces) size -= std::min(size, store.size_of(there.first).value());
     const auto [last, missing] = last_pushed_out(config, store, !replaces, size);
-    if (missing) return {.needs_read = missing};
-    if (!replaces && last == stream_seq{}) return {""};
-    if (config.retention != retention_policy::limits) return {would_drop("its consumers have")};
+    if (missing) return job_waits{missing};
+    if (!replaces && last == stream_seq{}) return job_passes{};
+    if (config.retention != retention_policy::limits)
+      return job_refused{would_drop("its consumers have")};
     for (const consumer_core* one : takers)
       if (replaces && works_off_jobs(one->config()) && one->needs(there.first, m.subject))
-        return {would_drop("consumer " + go_quote(one->name()) + " has")};
-    if (last == stream_seq{}) return {""};
+        return job_refused{would_drop("consumer " + go_quote(one->name()) + " has")};
+    if (last == stream_seq{}) return job_passes{};
     std::vector<const consumer_core*> receivers; // beside those where it has died
     if (bystanders_of(takers, deaths).empty()) receivers = takers;
     std::ranges::sort(receivers);
@@ -178,43 +191,48 @@ struct redrive_call {
       if (!is_own && (is_forced || !works_off_jobs(one.config()))) continue;
       using found = storage::search_result::outcome;
       const storage::search_result oldest = consumers.find(name)->oldest_message();
-      if (oldest.what == found::needs_read) return {.needs_read = oldest.sequence};
-      if (oldest.what == found::more) return {};
+      if (oldest.what == found::needs_read) return job_waits{oldest.sequence};
+      if (oldest.what == found::more) return job_waits{};
       if (oldest.what == found::found && oldest.sequence <= last)
-        return {would_drop("consumer " + go_quote(name) + " has")
-                + (is_own ? "" : ". If nobody reads that consumer, use --origin with --force")};
+        return job_refused{
+            would_drop("consumer " + go_quote(name) + " has")
+            + (is_own ? "" : ". If nobody reads that consumer, use --origin with --force")};
     }
-    return {""};
+    return job_passes{};
   }
 
-  refusal store_job(const redriven_job& job, bool is_forced) {
+  job_verdict store_job(const redriven_job& job, bool is_forced) {
     std::vector<job_death> deaths = job.deaths;
     std::erase_if(deaths,
                   [&](const auto& one) { return consumers.receipts().contains(one.letter); });
-    if (deaths.empty()) return {""};
+    if (deaths.empty()) return job_passes{};
     if (std::string why = redrive_obstacle(core.config(), job.subject, is_forced); !why.empty())
-      return {why};
+      return job_refused{why};
     const std::vector<const consumer_core*> takers = consumers.takers_of(job.subject);
     budget.spend(takers.size() * deaths.size() / takers_per_item);
     const std::vector<const consumer_core*> bystanders = bystanders_of(takers, deaths);
     job_exclusions& exclusions = consumers.exclusions();
     if (exclusions.total() + bystanders.size() > job_exclusions::most)
-      return {"consumer " + go_quote(exclusions.slowest())
-              + " has yet to pass too many redriven jobs of others: let it read on, or delete it"};
+      return job_refused{
+          "consumer " + go_quote(exclusions.slowest())
+          + " has yet to pass too many redriven jobs of others: let it read on, or delete it"};
     incoming_message m{message_origin::redrive, job.subject, job.headers, job.body};
     if (const objection found = core.check(m, nullptr, now)) {
       if (found->what == publish_result::outcome::needs_read && found->seq != stream_seq{})
-        return {.needs_read = found->seq};
-      return {found->why ? found->why->description : "the stream cannot check it"};
+        return job_waits{found->seq};
+      return job_refused{found->why ? found->why->description : "the stream cannot check it"};
     }
-    if (!m.is_wanted) return {"no consumer takes its subject, so the stream would drop it"};
-    if (refusal said = check_room(m, deaths, takers, is_forced); said.value != "") return said;
+    if (!m.is_wanted)
+      return job_refused{"no consumer takes its subject, so the stream would drop it"};
+    if (job_verdict room = check_room(m, deaths, takers, is_forced);
+        !std::holds_alternative<job_passes>(room))
+      return room;
     const stream_seq seq = core.append(m, now, republished).seq;
     consumers.moves().last_redriven = seq;
     consumers.receipts().add(seq, deaths);
     for (const consumer_core* one : bystanders)
       if (seq >= one->cursor().position()) exclusions.add(one->name(), one->created(), seq);
-    return {""};
+    return job_passes{};
   }
 };
 
