@@ -17,7 +17,7 @@ search_result match_search::next(const stream_store& store, const subject_filter
                                  stream_seq from, size_t at_most) {
   using enum search_result::outcome;
   const message_index& index = store.index_;
-  from = std::max(from, store.front());
+  from = std::max({from, index.marks.live, stream_seq{1}});
   if (!filters.takes_all() && store.lacks_page()) return {needs_read, from};
   if (const auto known = next_of_subject(index, filters, from)) return *known;
   const uint64_t began = index.steps;

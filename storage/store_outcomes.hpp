@@ -14,6 +14,9 @@
 
 namespace troupe::storage {
 
+/// The sequence that a miss names if it needs only pages. No message has it, so none is read.
+inline constexpr stream_seq only_pages{UINT64_MAX};
+
 struct search_result {
   enum class outcome : uint8_t {
     found,

@@ -49,11 +49,11 @@ int64_t stream_store::first_time() const {
 }
 
 attempt<std::optional<subject_state>> stream_store::subject(std::string_view subject) const {
-  if (lacks_page()) return {{}, front()};
+  if (lacks_page()) return {{}, only_pages};
   auto [e, missing] = upkeep_.settled_entry(subject);
   if (!e) return {{}, missing};
   index_.find_last(subject, *e);
-  if (e->paged > 0 && !upkeep_.find_first(subject, e->paged_first)) return {{}, front()};
+  if (e->paged > 0 && !upkeep_.find_first(subject, e->paged_first)) return {{}, only_pages};
   return {subject_state{e->total(), e->paged > 0 ? e->paged_first : e->first, e->last}};
 }
 
@@ -67,7 +67,7 @@ bool stream_store::contains(stream_seq sequence) const { return index_.contains(
 step_result stream_store::subjects(
     std::string_view filter, std::string& from, size_t at_most,
     const std::function<void(std::string_view, const subject_total&)>& visit) const {
-  if (lacks_page()) return {false, front()};
+  if (lacks_page()) return {false, only_pages};
   const auto tell = [&](std::string_view subject, entry e) {
     if (!index_.normalize(e)) return;
     index_.find_last(subject, e);
@@ -178,7 +178,7 @@ search_result stream_store::next(std::string_view filter, stream_seq from, size_
 }
 
 search_result stream_store::first_at(int64_t time) const {
-  if (lacks_page()) return {outcome::needs_read, front()};
+  if (lacks_page()) return {outcome::needs_read, only_pages};
   for (const auto& in : index_.segments) {
     if (in->messages == 0 || in->last_time < time) continue;
     if (const search_result found = first_in(*in, time); found.what != outcome::none) return found;
@@ -208,7 +208,7 @@ search_result stream_store::first_in(const segment& in, int64_t time) const {
 
 step_result stream_store::advance(last_search& search, const subject_filters& filters,
                                   size_t at_most, const last_search::finding& found) const {
-  if (lacks_page()) return {false, front()};
+  if (lacks_page()) return {false, only_pages};
   return search.advance(pages_, filters, at_most, found);
 }
 
@@ -216,7 +216,7 @@ step_result stream_store::advance(last_search& search, const subject_filters& fi
 
 step_result stream_store::advance(message_count& count, const subject_filters& filters,
                                   size_t at_most) const {
-  if (!filters.takes_all() && lacks_page()) return {false, front()};
+  if (!filters.takes_all() && lacks_page()) return {false, only_pages};
   return count.advance(pages_, filters, at_most);
 }
 

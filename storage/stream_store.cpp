@@ -181,13 +181,13 @@ bool stream_store::withholds_page() const {
 
 std::optional<stream_seq> stream_store::with_pages_for(std::span<const planned_removal> removals,
                                                        const std::function<void()>& change) {
-  if (!removals.empty() && lacks_page()) return front();
+  if (!removals.empty() && lacks_page()) return only_pages;
   has_planned_pages_ = true;
   bool is_done = true;
   if (removals.empty() || !index_.has_paged_segments()) change(); // an exception ends the store
   else is_done = upkeep_.with_pages_for(removals, change);
   has_planned_pages_ = false;
-  return is_done ? std::nullopt : std::optional{front()};
+  return is_done ? std::nullopt : std::optional{only_pages};
 }
 
 bool stream_store::can_page() const {
@@ -309,7 +309,7 @@ result<removed> stream_store::remove(stream_seq sequence, bool erase) {
 
 std::optional<stream_seq> stream_store::erase_removed(stream_seq sequence) {
   if (sequence >= index_.marks.next || contains(sequence)) return std::nullopt;
-  if (lacks_page()) return front();
+  if (lacks_page()) return only_pages;
   if (sequence >= index_.resident_from()) {
     index_.visit_slots({sequence, 1}, [&](segment& in, size_t slot) {
       if (in.file && in.index.size(slot) > 0)
@@ -318,7 +318,7 @@ std::optional<stream_seq> stream_store::erase_removed(stream_seq sequence) {
     return std::nullopt;
   }
   const auto record = upkeep_.removed_record(sequence);
-  if (!record) return front();
+  if (!record) return only_pages;
   if (record->in != nullptr) erase_record(sequence, *record);
   return std::nullopt;
 }
@@ -326,9 +326,9 @@ std::optional<stream_seq> stream_store::erase_removed(stream_seq sequence) {
 attempt<removed> stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
-  if (sequence > marks.live && sequence < marks.next && lacks_page()) return {{}, front()};
+  if (sequence > marks.live && sequence < marks.next && lacks_page()) return {{}, only_pages};
   const std::optional<segment_rest> paged_rest = upkeep_.prepare_front(sequence);
-  if (!paged_rest) return {{}, front()};
+  if (!paged_rest) return {{}, only_pages};
   if (recorder_ && sequence > marks.live) recorder_->on_remove_before(sequence, marks.next);
   if (observer_ && sequence > marks.live) observer_->before_remove_before(sequence);
   const stream_seq end = std::clamp(sequence, marks.live, marks.next);
@@ -392,11 +392,11 @@ std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_
     request.done = !gone.needs_read;
     return gone.needs_read;
   }
-  if (lacks_page()) return front();
+  if (lacks_page()) return only_pages;
   if (const auto how =
           index_.has_paged_segments() ? purge_paged(request, at_most) : walk_outcome::done;
       how != walk_outcome::done)
-    return step_of(how, index_).needs_read;
+    return step_of(how).needs_read;
   std::vector<std::string> found;
   const auto note = [&](std::string_view subject, message_index::entry e) {
     if (index_.normalize(e) && e.messages > request.keep && e.first < before)
@@ -416,7 +416,7 @@ std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_
       if (!gone) {
         request.next_subject = subject;
         request.done = false;
-        return at_most == 0 && !missing ? std::nullopt : std::optional{front()};
+        return at_most == 0 && !missing ? std::nullopt : std::optional{only_pages};
       }
       count(*gone);
     }
@@ -435,11 +435,11 @@ step_result stream_store::settle(size_t at_most) {
   if (pages_.failure()) throw std::runtime_error(pages_.failure()->context);
   page_full_segments();
   index_.unchain(at_most);
-  if (!upkeep_.look_ahead()) return step_of(walk_outcome::miss, index_);
-  if (index_.is_unsettled() && lacks_page()) return {false, front()};
+  if (!upkeep_.look_ahead()) return {false, only_pages};
+  if (index_.is_unsettled() && lacks_page()) return {false, only_pages};
   if (const auto how = upkeep_.settle(steps_until(index_.steps, at_most));
       how != walk_outcome::done)
-    return step_of(how, index_);
+    return step_of(how);
   index_.settle(at_most);
   return {!has_settling_work()};
 }

@@ -388,8 +388,6 @@ private:
   /// Returns whether `withholds_page` makes the present call miss.
   bool lacks_page() const { return is_page_withheld_ && withholds_page(); }
   bool withholds_page() const;
-  /// The sequence that a miss names if it concerns no particular message.
-  stream_seq front() const { return std::max(index_.marks.live, stream_seq{1}); }
   /// As subjects(), with the entries as the table has them. Returns true if there are more.
   bool
   visit_entries(std::string_view filter, std::string& from, size_t at_most,

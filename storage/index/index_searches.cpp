@@ -85,7 +85,7 @@ step_result message_count::advance(page_reader& pages, const subject_filters& fi
     if (wanted_ == from_) return {true};
     paged_.emplace(wanted_, from_, message_span{messages_, first_, {}});
   }
-  return step_of(paged_->advance(pages, filters, until), index);
+  return step_of(paged_->advance(pages, filters, until));
 }
 
 bool message_count::scan(const message_index& index, const subject_filters& filters,
@@ -202,7 +202,7 @@ step_result last_search::advance(page_reader& pages, const subject_filters& filt
   while (!paged_.empty()) {
     paged_subject& one = paged_.back();
     if (const auto how = find_before(pages, one, until); how != walk_outcome::done)
-      return step_of(how, index);
+      return step_of(how);
     if (one.before != stream_seq{}) found(one.name, one.before);
     paged_.pop_back();
     if (index.steps >= until) break;

@@ -7,9 +7,9 @@
 
 namespace troupe::storage {
 
-step_result step_of(walk_outcome how, const message_index& index) {
+step_result step_of(walk_outcome how) {
   if (how != walk_outcome::miss) return {how == walk_outcome::done};
-  return {false, std::max(index.marks.live, stream_seq{1})};
+  return {false, only_pages};
 }
 
 bool unchain_for(const message_index& index, const subject_filters& filters, size_t at_most) {

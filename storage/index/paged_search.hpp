@@ -15,7 +15,7 @@
 namespace troupe::storage {
 
 /// Turns the outcome of a walk into that of a store's call.
-step_result step_of(walk_outcome how, const message_index& index);
+step_result step_of(walk_outcome how);
 
 /// Takes steps of unchaining. Returns whether a search may follow the chains of these subjects.
 bool unchain_for(const message_index& index, const subject_filters& filters, size_t at_most);

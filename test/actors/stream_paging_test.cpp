@@ -485,4 +485,15 @@ TEST_CASE("stream paging: a report names the miss that hides a consumer's oldest
   CHECK(misses < 0);
 }
 
+TEST_CASE("stream paging: the miss of a page reads no record") {
+  paging_stream s([](stream_config&) {}, [] { return true; });
+  s.set.reset();
+  s.f.publish("a");
+  s.f.restart();
+  const storage::stream_store& store = s.f.core->store();
+  const uint64_t reads = s.f.files.reads;
+  REQUIRE(store.prefetch(store.subject("a").needs_read.value())());
+  CHECK(s.f.files.reads == reads);
+}
+
 } // namespace troupe::jetstream::test

@@ -11,6 +11,7 @@
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "protocol/result.hpp"
 #include "storage/message.hpp"
+#include "storage/store_outcomes.hpp"
 
 namespace troupe::jetstream {
 
@@ -33,6 +34,7 @@ inline bool is_unreadable(const result<storage::message_view>& read) {
 
 /// For clients, so without the server's paths.
 inline std::string unreadable_text(stream_seq seq) {
+  if (seq == storage::only_pages) return "the stream's index cannot be read from the disk";
   return "message " + std::to_string(value(seq)) + " cannot be read from the disk";
 }
 
