@@ -77,6 +77,12 @@ class Gates(unittest.TestCase):
         self.expect(done, 1, "\nlong-stream at 0.001: a start after a stop, until healthy\n")
         self.assertEqual(done.stdout.count("until 10 filtered consumers deliver |"), 2)
 
+    @unittest.skipUnless(shutil.which("go"), "needs Go")
+    def test_history(self):
+        done = python("size", server_binary(), "--scenes", "history,failover", "--shares", "0.001")
+        self.expect(done, 0, "| a publish at max_msgs |")
+        self.assertIn("| a new leader, until 10 filtered consumers near the end deliver |", done.stdout)
+
     @unittest.skipUnless(shutil.which("strace"), "needs strace")
     def test_calls(self):
         for gate, code, text in (("3", 1, "is missed"), ("10000", 0, "is met")):

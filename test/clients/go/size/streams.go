@@ -67,6 +67,20 @@ func awaitMessages(s step) any {
 	return nil
 }
 
+// stepDown returns when the stream has another leader.
+func stepDown(s step) any {
+	leader := func() string {
+		stream := patiently(func(try context.Context) (jetstream.Stream, error) { return js.Stream(try, s.Name) })
+		return stream.CachedInfo().Cluster.Leader
+	}
+	old := leader()
+	must(conns[0].RequestWithContext(ctx, "$JS.API.STREAM.LEADER.STEPDOWN."+s.Name, nil))
+	for now := old; now == old || now == ""; now = leader() {
+		time.Sleep(10 * time.Millisecond)
+	}
+	return nil
+}
+
 // fill publishes quickly: only each 2,000th message has a PubAck. It returns the last sequence.
 func fill(s step) any {
 	last := uint64(0)
