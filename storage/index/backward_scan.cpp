@@ -11,8 +11,18 @@ uint64_t backward_scan::price(const message_index& index, stream_seq from) {
                                    : subject_walk::unlimited;
 }
 
+std::optional<backward_scan> backward_scan::take_over(subject_walk& walk,
+                                                      const message_index& index, stream_seq from,
+                                                      change_reports told) {
+  const uint64_t words = std::min(max_sequences, std::max(from, index.marks.next) - from) / 64;
+  const auto others = static_cast<uint64_t>(index.scans.use_count() - 1);
+  const bool has_room = words * others <= index.messages();
+  walk.limit_messages(has_room ? subject_walk::unlimited : price(index, from));
+  return has_room ? std::optional{backward_scan{index, from, told}} : std::nullopt;
+}
+
 backward_scan::backward_scan(const message_index& index, stream_seq from, change_reports told)
-    : from_(std::max(from, stream_seq{1})), position_(from_), told_(told),
+    : counted_(index.scans), from_(std::max(from, stream_seq{1})), position_(from_), told_(told),
       relinks_(relinks(index)) {}
 
 uint64_t backward_scan::relinks(const message_index& index) const {

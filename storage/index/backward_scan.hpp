@@ -13,6 +13,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <vector>
 
 #include "storage/index/subject_walk.hpp"
@@ -30,7 +32,10 @@ public:
   /// subject_walk::unlimited if it would take too much memory.
   static uint64_t price(const message_index& index, stream_seq from);
 
-  backward_scan(const message_index& index, stream_seq from, change_reports told);
+  /// Returns the scan for a walk that has reached its limit. Returns nothing while the stream's
+  /// scans would take more memory than its slots; then the walk gets a new limit.
+  static std::optional<backward_scan> take_over(subject_walk& walk, const message_index& index,
+                                                stream_seq from, change_reports told);
 
   /// Takes about `at_most` steps, and calls `found` for each match, the newest first. The filters
   /// stay the same. A match may lie before `marks.live` if that has passed `from` meanwhile.
@@ -45,6 +50,8 @@ private:
   /// The bits of so many sequences take 1 MiB.
   static constexpr uint64_t max_sequences = 1 << 23;
 
+  backward_scan(const message_index& index, stream_seq from, change_reports told);
+
   uint64_t relinks(const message_index& index) const;
   bool note_lasts(const message_index& index, const subject_filters& filters, size_t at_most);
   void scan_segment(const message_index& index, size_t at_most,
@@ -55,6 +62,7 @@ private:
     return bit / 64 < matches_.size() && (matches_[bit / 64] >> bit % 64 & 1) != 0;
   }
 
+  std::shared_ptr<const void> counted_; // message_index::scans
   subject_walk walk_;
   /// One bit for each sequence from from_ on: its slot is known to have a matching subject.
   std::vector<uint64_t> matches_;

@@ -130,10 +130,7 @@ bool message_count::walk(const message_index& index, const subject_filters& filt
     messages_ += is_stale_ ? later_ : e.messages - std::min<uint64_t>(e.messages, earlier_);
   };
   if (walk_.advance(index, filters, at_most, begin, message, end)) return true;
-  if (walk_.is_at_limit()) {
-    walk_.limit_messages(subject_walk::unlimited);
-    scan_.emplace(index, from_, told_);
-  }
+  if (walk_.is_at_limit()) scan_ = backward_scan::take_over(walk_, index, from_, told_);
   return false;
 }
 
@@ -233,10 +230,8 @@ bool first_search::walk(const message_index& index, const subject_filters& filte
   if (walk_.advance(index, filters, at_most, begin, message,
                     [](std::string_view, const subject_walk::entry&) {}))
     return true;
-  if (walk_.is_at_limit()) {
-    walk_.limit_messages(subject_walk::unlimited);
-    scan_.emplace(index, from, change_reports::unreported);
-  }
+  if (walk_.is_at_limit())
+    scan_ = backward_scan::take_over(walk_, index, from, change_reports::unreported);
   return false;
 }
 

@@ -80,6 +80,8 @@ public:
   settle_observer* observer = nullptr;
   /// The work of all searches so far: one for each subject, slot or small message looked at.
   mutable uint64_t steps = 0;
+  /// Each backward scan under way has a copy.
+  const std::shared_ptr<const void> scans = std::make_shared<char>();
   /// The numbers of the segments in which a read has met damage.
   mutable std::vector<uint64_t> suspects;
   void suspect(const segment& in) const {

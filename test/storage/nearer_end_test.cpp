@@ -177,6 +177,24 @@ TEST_CASE("nearer end: the cost does not grow with the messages at the other end
         < 120);
 }
 
+TEST_CASE("nearer end: the scans of many counts take no more memory than the slots") {
+  followed_store s;
+  s.store->observe(nullptr);
+  for (uint64_t i = 0; i < 8000; ++i)
+    s.append("e." + std::to_string(i % 2));
+  const subject_filters filters{{"*.1"}};
+  std::vector<message_count> counts(300, message_count{stream_seq{4001}});
+  long most = 0;
+  while (!counts.empty())
+    std::erase_if(counts, [&](message_count& one) {
+      most = std::max(most, s.index().scans.use_count() - 1);
+      const bool is_done = s.store->advance(one, filters, 16).is_done;
+      if (is_done) CHECK(one.messages() == 2000);
+      return is_done;
+    });
+  CHECK(most == 8000 / (4000 / 64) + 1);
+}
+
 TEST_CASE("nearer end: removals and appends do not send a count to the other end") {
   followed_store s;
   for (int i = 0; i < 20'000; ++i)
