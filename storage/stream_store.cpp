@@ -435,12 +435,12 @@ step_result stream_store::settle(size_t at_most) {
   if (pages_.failure()) throw std::runtime_error(pages_.failure()->context);
   page_full_segments();
   index_.unchain(at_most);
-  if (!upkeep_.look_ahead()) return {false, only_pages};
   if (index_.is_unsettled() && lacks_page()) return {false, only_pages};
   if (const auto how = upkeep_.settle(steps_until(index_.steps, at_most));
       how != walk_outcome::done)
     return step_of(how);
   index_.settle(at_most);
+  if (!upkeep_.look_ahead()) return {false, only_pages};
   return {!has_settling_work()};
 }
 

@@ -81,13 +81,14 @@ result<std::shared_ptr<file>> index_file::open_file(const stream_files& files) c
   return files.system->open(files.index_path(segment_.header.number));
 }
 
-bool index_file::keep_open(const stream_files& files, open_permit permit) const {
+result<void> index_file::keep_open(const stream_files& files, open_permit permit) const {
   const auto opened = open_file(files);
-  if (!opened) return false;
+  is_failing_ = !opened && opened.error().code != errc::not_found;
+  if (!opened) return opened.error();
   const std::lock_guard lock(mutex_);
   kept_ = *opened;
   permit_ = std::move(permit);
-  return true;
+  return {};
 }
 
 bool index_file::is_kept() const {
@@ -172,13 +173,19 @@ void index_file::check(const stream_files& files) const {
 result<void> index_file::replace(const stream_files& files, bool is_written, file* segment) const {
   const std::lock_guard one_at_a_time(replacing_);
   if (successor()) return {};
-  // Each reader of a bad page tries many times, and a scan may fail only near the segment's end.
-  constexpr uint64_t retries_per_scan = 16;
-  const bool pauses = failed_scan_ && ++retries_ % retries_per_scan != 0;
-  auto done = pauses ? *failed_scan_ : make_successor(files, is_written, segment);
-  if (!done && done.error().code == errc::io_failed) failed_scan_ = done.error();
+  auto done = make_successor(files, is_written, segment);
   is_failing_ = !done;
   return done;
+}
+
+/// Each reader of a bad page tries many times, and a scan may fail only near the segment's end.
+result<index_file_ptr> index_file::rebuild(const stream_files& files, file* segment) const {
+  constexpr uint64_t retries_per_scan = 16;
+  if (failed_scan_ && ++retries_ % retries_per_scan != 1) return *failed_scan_;
+  auto built = build(files, segment_, segment);
+  if (!built && built.error().code != errc::unavailable && built.error().code != errc::not_found)
+    failed_scan_ = built.error();
+  return built;
 }
 
 result<void> index_file::make_successor(const stream_files& files, bool is_written,
@@ -194,7 +201,7 @@ result<void> index_file::make_successor(const stream_files& files, bool is_writt
   index_file_ptr next = has_file ? open(files, segment_, unused) : nullptr;
   if (next && next->prefix_.identity == prefix_.identity) next = nullptr;
   if (!next && (has_name || segment != nullptr)) {
-    auto built = build(files, segment_, segment);
+    auto built = rebuild(files, segment);
     if (!built && built.error().code != errc::not_found) return built.error();
     if (built) next = std::move(*built);
   }

@@ -67,8 +67,8 @@ public:
 
   /// Opens the file for read(); null if the index is in memory.
   result<std::shared_ptr<file>> open_file(const stream_files& files) const;
-  /// Keeps the pages readable after an erasure has removed the file. Returns false if it cannot.
-  bool keep_open(const stream_files& files, open_permit permit = nullptr) const;
+  /// Keeps the pages readable after an erasure has removed the file.
+  result<void> keep_open(const stream_files& files, open_permit permit = nullptr) const;
   /// Returns whether the pages do not depend on the file's name.
   bool is_kept() const;
   /// Reads a page into the cache. Errors: `malformed` for a damaged one, and those of the file.
@@ -91,13 +91,15 @@ public:
   index_file_ptr successor() const;
   /// Returns whether replace() has found neither the index nor its segment.
   bool is_lost() const;
-  /// Returns whether the last fetch() or replace() has failed.
+  /// Returns whether the last fetch(), replace() or keep_open() has failed.
   bool is_failing() const { return is_failing_; }
 
 private:
   result<page_ptr> cached_or_read(const stream_files& files, const page_request& request) const;
   /// Returns null if the page has no such slot.
   result<page_ptr> own_slots(const stream_files& files, stream_seq message) const;
+  /// build(), with pauses after it has failed.
+  result<index_file_ptr> rebuild(const stream_files& files, file* segment) const;
   result<void> make_successor(const stream_files& files, bool is_written, file* segment) const;
 
   const uint64_t number_;

@@ -365,7 +365,7 @@ void slot_reader::position::pass(uint64_t count) {
   // Only numbers of two bytes, which records below 4 KiB have: byte_reader takes thrice the time.
   for (; left > 0 && at + 2 <= bytes.size(); --left, at += 2) {
     const uint64_t two = format::get<uint16_t>(&bytes[at]);
-    if ((two & 0x8081) != 0x80) break;
+    if ((two & 0x8081) != 0x80 || two < 0x100) break;
     end += ((two & 0x7f) | two >> 8 << 7) / 4;
   }
   fields.bytes(at);

@@ -35,16 +35,18 @@ page_ptr page_reader::page(segment& in, const page_request& request) {
 void page_reader::reject(segment& in) { note_miss(in, std::nullopt); }
 
 bool page_reader::keep_index(segment& in) {
+  if (in.pages->is_kept()) return true;
   // The name may belong to newer pages by now.
-  if (in.pages->is_kept() || (!in.new_pages && in.pages->keep_open(*files_))) return true;
-  reject(in);
-  return false;
+  const auto kept = in.new_pages ? error{errc::not_found, {}} : in.pages->keep_open(*files_);
+  if (!kept && kept.error().code == errc::not_found) reject(in);
+  return static_cast<bool>(kept);
 }
 
-void page_reader::try_to_keep_index(const segment& in) const {
-  if (in.pages->is_kept() || in.new_pages) return;
+void page_reader::try_to_keep_index(const segment& in) {
+  std::erase_if(kept_, [](const auto& one) { return one.expired(); });
+  if (in.pages->is_kept() || in.new_pages || kept_.size() == max_open_files) return;
   if (open_permit permit = files_->system->permit(file_use::reading))
-    in.pages->keep_open(*files_, std::move(permit));
+    if (in.pages->keep_open(*files_, std::move(permit))) kept_.push_back(in.pages);
 }
 
 void page_reader::note_miss(segment& in, const std::optional<page_request>& request) {

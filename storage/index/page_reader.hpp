@@ -38,7 +38,7 @@ public:
   /// Keeps the segment's present index readable through an erasure. Returns false at a miss.
   bool keep_index(segment& in);
   /// Does so if a descriptor is spare. Otherwise the next reader has the index built anew.
-  void try_to_keep_index(const segment& in) const;
+  void try_to_keep_index(const segment& in);
   /// Notes a miss that needs no page, of a call that has used up its steps.
   void yield() { ++waits_; }
   /// Gives the segment a newer index. Returns false if that lacks a message that the store counts.
@@ -103,7 +103,8 @@ private:
   const message_index& index_;
   std::array<recent_slots, 4> recent_; // these need no lock
   size_t next_recent_ = 0;
-  std::vector<open_index> open_; // the oldest first
+  std::vector<open_index> open_;                      // the oldest first
+  std::vector<std::weak_ptr<const index_file>> kept_; // by try_to_keep_index()
   std::map<page_cache::key, miss> misses_;
   std::map<page_cache::key, page_ptr> held_;
   std::shared_ptr<page_cache> fetched_; // null until a page is missed

@@ -75,25 +75,14 @@ std::optional<segment_rest> paged_upkeep::prepare_front(stream_seq sequence) {
   segment& in = **index_.segment_from(sequence);
   if (!in.is_paged()) return segment_rest{};
   look_at_ = std::min(look_at_, index_.marks.live + look_interval);
-  // A plan has to hold each page, and its change must not miss.
-  if (has_plan_ || front_.live != index_.marks.live || front_.next > sequence
-      || front_.rest.in != &in || front_.salt != in.salt || front_.messages != in.messages)
-    front_ = {index_.marks.live,
-              index_.marks.live,
-              in.salt,
-              in.messages,
-              {&in, in.messages, in.bytes, in.live_record_bytes}};
-  segment_rest& rest = front_.rest;
-  for (uint64_t left = has_plan_ ? UINT64_MAX : 8 * steps_of_call; front_.next < sequence; --left) {
-    const auto at = in.gaps->next_message(front_.next);
-    if (!at || *at >= sequence) break;
-    if (left == 0) pages_.yield();
-    const auto record = left == 0 ? std::nullopt : pages_.stored_record(in, *at);
+  segment_rest rest{&in, in.messages, in.bytes, in.live_record_bytes};
+  for (auto at = in.gaps->next_message(index_.marks.live); at && *at < sequence;
+       at = in.gaps->next_message(*at + 1)) {
+    const auto record = pages_.stored_record(in, *at);
     if (!record) return std::nullopt;
     --rest.messages;
     rest.bytes -= index_.accounted(*record);
     rest.live_record_bytes -= record->size;
-    front_.next = *at + 1;
   }
   return rest;
 }

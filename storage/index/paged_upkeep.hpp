@@ -41,7 +41,7 @@ public:
 
   /// Prepares message_index::remove() for a message that is there. Returns nothing at a miss.
   std::optional<removal_facts> prepare(stream_seq sequence, std::string_view subject);
-  /// Prepares message_index::remove_before(). O(messages of one segment), in steps.
+  /// Prepares message_index::remove_before(). O(messages of one segment), as that is itself.
   std::optional<segment_rest> prepare_front(stream_seq sequence);
   /// Prepares the erasure of a removed paged message. `in` is null if no file has it any more.
   std::optional<record_spot> removed_record(stream_seq sequence);
@@ -78,13 +78,6 @@ private:
   /// In sequences: how far look_ahead() reads, and how often.
   static constexpr uint64_t lead = 8192, look_interval = 512;
 
-  /// How far prepare_front() has come. It holds while the segment and the front stay as they are.
-  struct front_sums {
-    stream_seq live{}, next{};
-    uint64_t salt = 0, messages = 0;
-    segment_rest rest;
-  };
-
   /// What a backward search through one subject's paged messages has seen.
   struct newest_paged {
     stream_seq searched_from{};    // all from here on are in `found`
@@ -102,7 +95,6 @@ private:
 
   message_index& index_;
   page_reader& pages_;
-  front_sums front_;
   stream_seq look_at_{UINT64_MAX}; // no look is due until messages go from the front
   segment_pass settling_;
   std::vector<stream_seq> gone_; // scratch

@@ -63,7 +63,7 @@ void read_runs(std::string_view page) {
   }
 }
 
-/// A seek finds what a pass has found, in any order.
+/// A seek finds just what a pass has found, in any order.
 void read_slots(std::string_view page) {
   std::vector<index_slot> all;
   for (slot_reader slots{page}; slots.next();)

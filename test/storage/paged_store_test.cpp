@@ -361,7 +361,7 @@ TEST_CASE_METHOD(long_store, "paged store: a limit finds the slots at the front 
   CHECK(late == 0);
 }
 
-TEST_CASE_METHOD(long_store, "paged store: long chains and fronts are passed in steps") {
+TEST_CASE_METHOD(long_store, "paged store: a long chain is unchained in steps") {
   add_dense_segments(*this);
   REQUIRE(index_of(*store).is_unchaining());
   uint64_t longest = 0;
@@ -373,12 +373,4 @@ TEST_CASE_METHOD(long_store, "paged store: long chains and fronts are passed in 
   }));
   CHECK(longest < 20'000);
   CHECK(store->subject("dense").value()->messages == 250'000);
-
-  keep_up();
-  const auto& in = *std::ranges::max_element(store->segments(), {}, &segment::messages);
-  REQUIRE((in->is_paged() && in->messages > 100'000));
-  const stream_seq last = in->gaps->end() - 1;
-  CHECK(store->remove_before(last).needs_read);
-  CHECK(store->remove_before(last).value().messages == value(last) - 1);
-  CHECK(store->totals().bytes == (262'001 - value(last)) * store->size_of(5, 0, 0));
 }
