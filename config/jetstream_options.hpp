@@ -33,6 +33,7 @@ struct jetstream_options {
   std::chrono::nanoseconds sync_interval{};
   std::chrono::nanoseconds leader_spread_delay = std::chrono::seconds(30); // zero: never
   std::chrono::nanoseconds scrub_interval = std::chrono::hours(7 * 24);    // zero: never
+  std::int64_t index_cache = -1;      // bytes; below 0: the default
   bool strict = true;                 // requests with unknown fields are refused
   std::int64_t max_buffered_msgs = 0; // waiting for the disk, per stream; 0: the default
   std::int64_t max_buffered_size = 0;

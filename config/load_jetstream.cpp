@@ -78,6 +78,7 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v) {
   if (block.has("store_dir")) ctx.options.store_dir = block.text("store_dir");
   o.max_memory = bytes_in(block, "max_memory_store", o.max_memory);
   o.max_storage = bytes_in(block, "max_file_store", o.max_storage);
+  o.index_cache = bytes_in(block, "index_cache", o.index_cache);
   if (block.has("leader_spread_delay"))
     o.leader_spread_delay = block.duration("leader_spread_delay");
   if (block.at("scrub_interval") != nullptr) o.scrub_interval = block.duration("scrub_interval");

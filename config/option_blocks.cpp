@@ -388,6 +388,8 @@ constexpr option_row blocks[] = {
      "Troupe only: rebalance leaders once no server has joined or left for this time; 0: never."},
     {"jetstream", "scrub_interval", duration, "168h", restart, built,
      "Troupe only: interval in which each replica verifies all its messages on disk; 0: never."},
+    {"jetstream", "index_cache", bytes, "64MB", restart, built,
+     "Troupe only: memory for the index of old messages; by default at most 1/16 of a container's limit."},
     {"jetstream", "max_memory_store max_mem_store max_mem", bytes, "75% of RAM", live, built,
      "Memory storage limit. A reload can raise it. Adding, lowering or removing it needs a restart."},
     {"jetstream", "max_file_store max_file", bytes, "75% of free disk", live, built,

@@ -287,6 +287,7 @@ result<void> check_jetstream(const server_options& before, const server_options&
   if (a.domain != b.domain) return refuse_change("JetStreamDomain", a.domain, b.domain);
   const std::pair<const char*, bool> fixed[] = {
     {"scrub_interval", a.scrub_interval != b.scrub_interval},
+    {"index_cache", a.index_cache != b.index_cache},
     {"sync_interval", a.sync_interval != b.sync_interval},
     {"extension_hint", a.extension != b.extension},
     {"strict", a.strict != b.strict},

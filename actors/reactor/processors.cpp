@@ -43,27 +43,44 @@ bool has_word(std::string_view list, std::string_view word) {
   return false;
 }
 
-} // namespace
+std::uint64_t memory_of_group(const std::string& folder, bool second_version) {
+  std::uint64_t bytes = 0; // stays so for "max"
+  std::ifstream(folder + (second_version ? "/memory.max" : "/memory.limit_in_bytes")) >> bytes;
+  return bytes;
+}
 
-int cgroup_processors(const std::string& memberships, const std::string& root) {
-  int least = 0;
+/// Returns the lowest limit above 0 of the process's groups with this controller; 0 without any.
+template <class T>
+T least_limit(const std::string& memberships, const std::string& root, std::string_view controller,
+              T (*limit_of)(const std::string& folder, bool second_version)) {
+  T least = 0;
   std::ifstream file(memberships);
   for (std::string line; std::getline(file, line);) { // "0::/path", or "4:cpu,cpuacct:/path"
     const size_t first = line.find(':'), second = line.find(':', first + 1);
     if (first == std::string::npos || second == std::string::npos) continue;
     const std::string controllers = line.substr(first + 1, second - first - 1);
     const bool second_version = controllers.empty();
-    if (!second_version && !has_word(controllers, "cpu")) continue;
+    if (!second_version && !has_word(controllers, controller)) continue;
     std::string mount = root;
     if (!second_version) mount.append("/").append(controllers);
     // A group has no more than those it is in.
     for (std::string path = line.substr(second + 1);; path.resize(path.rfind('/'))) {
-      const int limit = limit_of_group(mount + path, second_version);
+      const T limit = limit_of(mount + path, second_version);
       if (limit > 0 && (least == 0 || limit < least)) least = limit;
       if (path.find('/') == std::string::npos) break;
     }
   }
   return least;
+}
+
+} // namespace
+
+int cgroup_processors(const std::string& memberships, const std::string& root) {
+  return least_limit(memberships, root, "cpu", limit_of_group);
+}
+
+std::uint64_t cgroup_memory(const std::string& memberships, const std::string& root) {
+  return least_limit(memberships, root, "memory", memory_of_group);
 }
 
 int usable_processors() {

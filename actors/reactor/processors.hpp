@@ -1,9 +1,11 @@
 // How many processors the process may use: fewer than the machine has under taskset, a cpuset or a
-// container's limit. More threads than that only get in each other's way.
+// container's limit. More threads than that only get in each other's way. The same
+// cgroups limit its memory.
 //
 // Thread: any.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace troupe {
@@ -18,5 +20,9 @@ int processors_worth_using();
 /// Whole processors that the cgroups of a process allow, 0 for no limit. `memberships`: its
 /// /proc/PID/cgroup; `root`: where cgroups are mounted.
 int cgroup_processors(const std::string& memberships, const std::string& root);
+
+/// Bytes of memory that those cgroups allow, 0 for no limit.
+std::uint64_t cgroup_memory(const std::string& memberships = "/proc/self/cgroup",
+                            const std::string& root = "/sys/fs/cgroup");
 
 } // namespace troupe

@@ -71,3 +71,17 @@ TEST_CASE("processors: the narrowest cgroup counts", "[reactor]") {
   groups.write("cpu,cpuacct/x/cpu.cfs_quota_us", "-1\n");
   CHECK(groups.count("4:cpu,cpuacct:/x\nbroken\n:\n") == 0);
 }
+
+TEST_CASE("processors: the narrowest cgroup limits the memory too", "[reactor]") {
+  const cgroup_tree groups;
+  const auto limit = [&](const std::string& memberships) {
+    groups.write("mine", memberships);
+    return cgroup_memory((groups.top / "mine").string(), groups.top.string());
+  };
+  groups.write("a/b/memory.max", "max\n");
+  CHECK(limit("0::/a/b\n") == 0);
+  groups.write("a/memory.max", "268435456\n");
+  CHECK(limit("0::/a/b\n") == 256 << 20);
+  groups.write("memory/c/memory.limit_in_bytes", "1048576\n");
+  CHECK(limit("4:cpu:/a\n5:memory:/c\n") == 1 << 20);
+}

@@ -1,4 +1,4 @@
-"""A stream with full segments, whose index is in files."""
+"""A stream whose old segments are paged: its index is on the disk, and clients see no difference."""
 
 import json
 import pathlib
@@ -22,7 +22,7 @@ class PagedCase(StreamCase):
         self.store = self.folder()
 
     def serve_with(self, block: str = "") -> Server:
-        return self.start(f"jetstream {{ {block} }}", self.store)
+        return self.start(f"jetstream {{ index_cache: 1K, {block} }}", self.store)
 
     def indexes(self) -> list[pathlib.Path]:
         return list(pathlib.Path(self.store).rglob(INDEX))
@@ -60,7 +60,7 @@ class Paged(PagedCase):
         self.assertNotIn("error", a.api("STREAM.UPDATE.S", {"name": "S", "subjects": ["e.*"], "max_msgs_per_subject": 2}))
         wait_until(lambda: a.api("STREAM.INFO.S")["state"]["messages"] == 9, "the limit per subject")
 
-    def test_a_damaged_index_hides_no_message(self) -> None:
+    def test_a_damaged_index_is_logged_and_hides_no_message(self) -> None:
         with self.serve_with() as server:
             self.fill(Asker(self, server))
         with self.indexes()[0].open("r+b") as index:
@@ -69,6 +69,7 @@ class Paged(PagedCase):
         server = self.serve_with()
         a = Asker(self, server)
         self.assertEqual([self.get(a, seq=seq) for seq in range(1, 4000, 500)], list(range(1, 4000, 500)))
+        wait_until(lambda: f'{INDEX}" is damaged or missing' in server.log(), "the warning")
 
 
 @only_troupe
@@ -85,7 +86,7 @@ class Stored(PagedCase):
             self.assertEqual(streams_of(Asker(self, server)), expected)
             self.assertNotRegex(server.log(), r"\[ERR\]|damaged")
         self.assertEqual({path: (path.stat().st_mtime_ns, path.read_bytes()) for path in stored}, stored)
-        self.assertEqual(len(self.indexes()), 0 if folder == "summaries" else 2)  # a resident stream keeps its summary
+        self.assertEqual(len(self.indexes()), 1 if folder == "summaries" else 2)  # a resident stream keeps its summary
 
     def test_the_summaries_of_0_2_0(self) -> None:
         self.check("summaries")

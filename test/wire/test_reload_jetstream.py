@@ -98,7 +98,7 @@ class StreamReload(ReloadOptionCase, AccountCase):
 R = StreamReload
 MEMORY, SIZED = {"storage": "memory", "max_bytes": 2000}, {"max_bytes": 2000}
 WINDOW = (R.server_limit, 'duplicate_window: "1s"', {"duplicate_window": 2 * 10**9})
-FIXED = {"scrub_interval": '"1h"', "extension_hint": "no_extend", "request_size_factor": "2",
+FIXED = {"scrub_interval": '"1h"', "index_cache": "1M", "extension_hint": "no_extend", "request_size_factor": "2",
          "strict": "false", "sync_interval": '"1s"', "domain": "hub", "max_buffered_size": "1M", "max_buffered_msgs": "5",
          "request_queue_limit": "5", "info_queue_limit": "5", "key": "new-store-key", "prev_key": "old-store-key", "cipher": "aes"}
 BATCH = {"max_inflight_per_stream": "5", "max_inflight_total": "5", "max_msgs": "5", "timeout": '"1s"'}

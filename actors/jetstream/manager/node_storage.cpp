@@ -9,6 +9,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/store_lineage.hpp"
+#include "actors/reactor/processors.hpp"
 #include "actors/session/link_census.hpp"
 #include "storage/files/posix_file_system.hpp"
 
@@ -25,6 +26,13 @@ result<void> check_directories(const std::string& store_dir) {
     if (const auto is = std::filesystem::status(path, ignored); exists(is) && !is_directory(is))
       return error{errc::io_failed, "JetStream: storage directory is not a directory: " + path};
   return {};
+}
+
+std::size_t index_cache_bytes(std::int64_t configured) {
+  constexpr std::uint64_t usual = 64 << 20;
+  if (configured >= 0) return static_cast<std::size_t>(configured);
+  const std::uint64_t limit = cgroup_memory();
+  return limit == 0 ? usual : std::min(usual, limit / 16);
 }
 
 /// The usual sizes suit a volume of some GiB. On a smaller one, the log and the spare file take a
@@ -98,6 +106,9 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   auto out = std::make_shared<node_storage>();
   out->place = std::move(*place);
   out->setup = setup;
+  if (!setup.cache)
+    out->setup.cache =
+        std::make_shared<storage::page_cache>(index_cache_bytes(options.js.index_cache));
   out->keys = store_keys_of(options.js);
   out->disk = setup.disk;
   std::size_t descriptors = storage::ample_descriptors;

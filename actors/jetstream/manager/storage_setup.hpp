@@ -22,7 +22,7 @@ struct storage_setup {
   std::uint64_t journal_bytes = storage::journal::usual_file_bytes;
   std::uint64_t spare_step_bytes = storage::disk_reserve::usual_step_bytes;
   std::uint64_t log_part_bytes = 0; // of the replicas' log; 0: by `max_file` and the volume
-  std::shared_ptr<storage::page_cache> cache; // nullptr: all streams stay resident
+  std::shared_ptr<storage::page_cache> cache; // nullptr: one by `index_cache`
   bool pages = true;                          // false: the streams get no cache
   std::function<bool()> withholds_page{};     // see store_options
   deferral_limits deferral{};                 // a small log lowers its bytes
