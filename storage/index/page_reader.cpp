@@ -38,8 +38,10 @@ bool page_reader::keep_index(segment& in) {
   if (in.pages->is_kept()) return true;
   // The name may belong to newer pages by now.
   const auto kept = in.new_pages ? error{errc::not_found, {}} : in.pages->keep_open(*files_);
-  if (!kept && kept.error().code == errc::not_found) reject(in);
-  return static_cast<bool>(kept);
+  if (kept) return true;
+  if (kept.error().code == errc::unavailable) unkept_ = kept.error();
+  else reject(in);
+  return false;
 }
 
 void page_reader::try_to_keep_index(const segment& in) {
@@ -133,8 +135,9 @@ std::function<result<void>()> page_reader::take_misses() {
     at = in.pages == at->second.index ? std::next(at) : misses_.erase(at);
   }
   if (!fetched_ && !misses_.empty()) fetched_ = std::make_shared<page_cache>(fetched_bytes);
+  const std::optional<error> unkept = std::exchange(unkept_, std::nullopt);
   return [misses = std::exchange(misses_, {}), files = files_, fetched = fetched_,
-          failure = failure_] {
+          failure = failure_ ? failure_ : unkept] {
     result<void> all = failure ? *failure : result<void>{};
     for (const auto& [key, one] : misses) {
       if (!one.request) {

@@ -111,6 +111,7 @@ private:
   holding holding_ = holding::off;
   uint64_t waits_ = 0;
   std::optional<error> failure_;
+  std::optional<error> unkept_; // why keep_index() has missed, for the next prefetch
 };
 
 } // namespace troupe::storage

@@ -32,6 +32,7 @@ public:
   /// The first sync of a file from this call on finds no space. As on Linux, its bytes stay
   /// readable, and reach the disk only if they are written again.
   uint64_t drop_sync_after = ~uint64_t{0};
+  bool has_descriptors = true;
   bool can_allocate = true; // otherwise allocate() succeeds and reserves nothing
   bool fails_reads = false; // with EIO
 
@@ -104,6 +105,7 @@ public:
     return std::shared_ptr<file>{std::make_shared<handle>(*this, fresh)};
   }
   result<std::shared_ptr<file>> open(const std::string& path) override {
+    if (!has_descriptors) return error{errc::unavailable, path + ": too many open files"};
     const auto found = names_.find(path);
     if (found == names_.end()) return missing(path);
     return std::shared_ptr<file>{std::make_shared<handle>(*this, found->second)};

@@ -323,6 +323,9 @@ TEST_CASE_METHOD(long_store, "paged store: an erasure reaches the index of a rem
       store->wait_for_reads([this] { return store->remove_before(stream_seq{3000}).needs_read; }));
   REQUIRE(store->commit_here());
   REQUIRE((!files.open("s/1.seg") && files.contains("secret")));
+  files.has_descriptors = false; // that is an error of the prefetch, and no loss
+  CHECK_FALSE(store->prefetch(store->erase_removed(stream_seq{5}).value())());
+  files.has_descriptors = true;
   REQUIRE(store->wait_for_reads([this] { return store->erase_removed(stream_seq{5}); }));
   REQUIRE(store->commit_here());
   CHECK_FALSE(files.contains("secret"));
@@ -373,4 +376,19 @@ TEST_CASE_METHOD(long_store, "paged store: a long chain is unchained in steps") 
   }));
   CHECK(longest < 20'000);
   CHECK(store->subject("dense").value()->messages == 250'000);
+}
+
+TEST_CASE_METHOD(long_store, "paged store: a long front goes although its slots exceed the cache") {
+  add_dense_segments(*this);
+  keep_up();
+  cache_bytes = 1;
+  open();
+  files.is_cold = true;
+  const stream_seq front{60'000};
+  int misses = 0;
+  REQUIRE(store->wait_for_reads([&] {
+    REQUIRE(++misses < 100);
+    return store->remove_before(front).needs_read;
+  }));
+  CHECK(store->totals().bytes == (262'001 - value(front)) * store->size_of(5, 0, 0));
 }
