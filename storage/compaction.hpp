@@ -1,4 +1,5 @@
-// Background work on full segments: a copy without removed messages, a compressed copy, a summary.
+// Background work on full segments: a copy without removed messages, a compressed copy, a summary,
+// a group list.
 //
 // The store plans it, any thread that may wait runs it, the store takes the result over; its next
 // job puts the new file in place. One at a time for each store.
@@ -48,5 +49,10 @@ bool needs_index(const segment& in, bool pages);
 /// Null if no full segment does.
 std::shared_ptr<compaction> plan_summaries(const stream_files& files, const message_index& index,
                                            bool pages);
+/// Plans the list of the group that has none, or else of the one with the most removals since its
+/// list was made. Null if there is none such. A group whose list would pass `max_bytes` gets none.
+/// Only while no job replaces files: the lists that were installed before are used from now on.
+std::shared_ptr<compaction> plan_group_list(const std::shared_ptr<const stream_files>& files,
+                                            const message_index& index, size_t max_bytes);
 
 } // namespace troupe::storage

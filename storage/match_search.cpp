@@ -100,7 +100,7 @@ walk_outcome match_search::search_pages(page_reader& pages, const subject_filter
   }
   const size_t steps = filters.has_wildcards() ? spend_credit(at_most) : at_most;
   const walk_outcome how =
-      paged_pass_->advance(pages, filters, from, steps_until(pages.index().steps, steps));
+      paged_pass_->advance(pages, filters, sieve_, from, steps_until(pages.index().steps, steps));
   ahead_end_ = how == walk_outcome::done ? paged_pass_->end() : paged_pass_->begin();
   if (how == walk_outcome::miss) credit_ = highest_price; // so that the prefetch is not in vain
   if (how != walk_outcome::done) return how;

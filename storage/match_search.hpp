@@ -50,6 +50,7 @@ private:
   stream_seq ahead_end_{};
   std::optional<first_search> pass_;
   std::optional<paged_first_search> paged_pass_;
+  group_sieve sieve_;
   size_t credit_ = 0;                // reads in vain since the last steps in the table
   size_t price_ = first_price;       // of the next ones; it grows so that a long pass pauses seldom
   stream_seq taken_{}, following_{}; // neighbours in the only subject

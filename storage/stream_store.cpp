@@ -51,6 +51,7 @@ store_options completed(store_options options) {
 stream_store::stream_store(file_system& files, store_options options)
     : files_(std::make_shared<stream_files>(
         stream_files{&files, options.directory, options.key, options.on_lost, options.synced,
+                     std::clamp<uint64_t>(options.group_size, 1, max_group_members),
                      options.on_read_failure, options.cache, options.on_bad_index, life_})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
@@ -506,6 +507,12 @@ std::shared_ptr<compaction> stream_store::plan_compaction() {
   if (!work && options_.kind == medium::disk) work = plan_summaries(*files_, index_, pages());
   compaction_ = work;
   return work;
+}
+
+std::shared_ptr<compaction> stream_store::plan_group_list() {
+  if (writer_->is_replacing() || !pages() || rule_.is_disk_full) return nullptr;
+  adopt_new_pages();
+  return storage::plan_group_list(files_, index_, options_.segment_bytes);
 }
 
 void stream_store::compacted(const compaction& done) {

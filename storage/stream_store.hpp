@@ -72,6 +72,8 @@ struct store_options {
   bool pages = false;
   /// For those pages. A store without one keeps all segments resident.
   std::shared_ptr<page_cache> cache{};
+  /// The paged segments with so many numbers share a list of subjects; at most 64.
+  uint64_t group_size = max_group_members;
   /// Told of each index file that was damaged or missing, and is built anew; on any thread.
   std::function<void(const std::string& path)> on_bad_index{};
   /// For tests of a store's users. Each call that may need a page asks it. After a yes, all of them
@@ -352,6 +354,9 @@ public:
   /// Another thread calls run(), however slowly; the next job after compacted() puts the file in
   /// place.
   std::shared_ptr<compaction> plan_compaction();
+  /// The same for the list of a group of paged segments, which does not have to wait for settle().
+  /// O(segments). The list is used from the first of these calls after its job is committed.
+  std::shared_ptr<compaction> plan_group_list();
   /// Also if run() has failed.
   void compacted(const compaction& done);
 

@@ -171,6 +171,11 @@ void index_file::check(const stream_files& files) const {
 }
 
 result<void> index_file::replace(const stream_files& files, bool is_written, file* segment) const {
+  if (head_.is_group) {
+    if (give_up() && files.on_bad_index && !files.owner.expired())
+      files.on_bad_index(files.index_path(segment_.header.number));
+    return {};
+  }
   const std::lock_guard one_at_a_time(replacing_);
   if (successor()) return {};
   auto done = make_successor(files, is_written, segment);
@@ -219,6 +224,11 @@ result<void> index_file::make_successor(const stream_files& files, bool is_writt
 index_file_ptr index_file::successor() const {
   const std::lock_guard lock(mutex_);
   return successor_;
+}
+
+bool index_file::give_up() const {
+  const std::lock_guard lock(mutex_);
+  return !std::exchange(is_lost_, true);
 }
 
 bool index_file::is_lost() const {

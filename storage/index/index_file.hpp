@@ -3,7 +3,7 @@
 //
 // A page that is damaged or missing is never an answer. The thread that finds it gives this object
 // a *successor*: the newer file, or an index that it builds from the segment. The store takes the
-// successor over at its next miss.
+// successor over at its next miss. A group list is read in the same way, but is lost instead.
 //
 // Any thread. Only read() with `no_wait` and the accessors are for a reactor.
 #pragma once
@@ -93,6 +93,8 @@ public:
   bool is_lost() const;
   /// Returns whether the last fetch(), replace() or keep_open() has failed.
   bool is_failing() const { return is_failing_; }
+  /// Makes a group list lost. Returns false if it was so before.
+  bool give_up() const;
 
 private:
   result<page_ptr> cached_or_read(const stream_files& files, const page_request& request) const;

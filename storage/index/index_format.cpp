@@ -13,7 +13,7 @@ namespace {
 
 /// With format and lowest reader.
 constexpr std::string_view index_magic{"TRPIXP\r\n\1\0\1\0", 12};
-constexpr size_t identity_bytes = index_prefix::bytes - 2 * sizeof(uint32_t);
+constexpr size_t identity_bytes = index_prefix::identity_bytes;
 constexpr size_t largest_page_bytes = 4096;
 /// The most slots of a page, and the most messages of a run.
 constexpr size_t most_in_page = largest_page_bytes / 4;
@@ -37,32 +37,22 @@ size_t find_message(std::span<const summary_message> all, uint64_t distance) {
              : all.size();
 }
 
-void put_place(std::string& out, page_place place) {
-  format::put_number(out, place.offset);
-  format::put_number(out, place.size);
-}
-
 uint32_t take_u32(format::byte_reader& in) {
   const uint64_t number = in.number();
   if (number > UINT32_MAX) in.fail();
   return static_cast<uint32_t>(number);
 }
 
-page_place take_place(format::byte_reader& in) {
-  const uint32_t offset = take_u32(in);
-  return {offset, take_u32(in)};
-}
-
 class index_encoder {
 public:
   index_encoder(const segment_summary& summary, const segment_file& segment, const data_key* key)
       : summary_(summary), segment_(segment), key_(key),
-        page_bytes_(std::clamp<uint64_t>(segment.size / 64, 64, largest_page_bytes)),
-        identity_(segment_identity(index_magic, segment)) {
+        page_bytes_(index_page_bytes(segment.size)) {
+    std::string identity = segment_identity(index_magic, segment);
     // An erasure takes a message out, and leaves the segment's identity as it is.
-    format::put_fixed(identity_, crc32c(summary.messages));
-    format::put_fixed(identity_, static_cast<uint32_t>(summary.messages.size()));
-    out_.assign(identity_).resize(index_prefix::bytes);
+    format::put_fixed(identity, crc32c(summary.messages));
+    format::put_fixed(identity, static_cast<uint32_t>(summary.messages.size()));
+    out_ = begin_index(identity);
   }
 
   std::optional<std::string> run() {
@@ -72,9 +62,7 @@ public:
     const page_place slots = add_slots();
     if (!add_subjects()) return std::nullopt;
     const page_place list = add_list();
-    const page_place head = add_head(slots, list);
-    format::put(&out_[identity_bytes], head.offset);
-    format::put(&out_[identity_bytes + sizeof head.offset], head.size);
+    end_index(out_, encode_head(slots, list), key_);
     return std::move(out_);
   }
 
@@ -83,14 +71,7 @@ private:
     std::string first_subject, bytes;
   };
 
-  page_place add_page(std::string_view content) {
-    const auto offset = static_cast<uint32_t>(out_.size());
-    const std::string context = page_context(identity_, offset);
-    out_.append(content);
-    if (key_ != nullptr) key_->encrypt_from(out_, offset, context);
-    format::put_fixed(out_, crc32c(std::string_view{out_}.substr(offset)) ^ crc32c(context));
-    return {offset, static_cast<uint32_t>(out_.size() - offset)};
-  }
+  page_place add_page(std::string_view content) { return append_page(out_, content, key_); }
 
   page_place add_slots() {
     std::string directory, page;
@@ -140,10 +121,8 @@ private:
   }
 
   void add_run(std::string_view subject, std::span<const uint32_t> run) {
-    // A page behind a long subject is larger, so that the directory stays a small part.
     if (list_.empty()
-        || list_.back().bytes.size()
-               >= std::max(page_bytes_, 8 * list_.back().first_subject.size())) {
+        || list_.back().bytes.size() >= list_page_bytes(page_bytes_, list_.back().first_subject)) {
       list_.push_back({std::string{subject}, {}});
       subject_.clear();
     }
@@ -180,7 +159,7 @@ private:
     return add_page(directory);
   }
 
-  page_place add_head(page_place slots, page_place list) {
+  std::string encode_head(page_place slots, page_place list) const {
     uint64_t bytes = 0, with_headers = 0;
     std::vector<sequence_range> stored;
     for (const summary_message& m : messages_) {
@@ -196,14 +175,14 @@ private:
     format::put_number(page, with_headers);
     format::put_sized(page, format::encode_ranges(stored));
     format::put_sized(page, summary_.mark ? format::encode_mark(*summary_.mark) : "");
-    return add_page(page);
+    return page;
   }
 
   const segment_summary& summary_;
   const segment_file& segment_;
   const data_key* key_;
-  size_t page_bytes_; // small segments get small pages
-  std::string identity_, out_;
+  size_t page_bytes_;
+  std::string out_;
   std::vector<summary_message> messages_;
   std::vector<list_page> list_;
   std::string subject_, postings_; // of the pages under way
@@ -409,10 +388,14 @@ bool slot_reader::search(uint64_t distance) {
   const std::string_view rest = fields_.sized();
   const uint64_t messages = fields_.number(), from = fields_.number();
   const uint64_t span = messages > 1 ? fields_.number() : 0;
-  if (shared > size_ || shared + rest.size() > UINT16_MAX || messages - 1 >= most_in_page
-      || from > UINT32_MAX || span > UINT32_MAX - from || span < messages - 1)
+  if (shared > size_ || shared + rest.size() > UINT16_MAX
+      || messages - 1 >= (is_group_ ? UINT32_MAX : most_in_page) || from > UINT32_MAX
+      || span > UINT32_MAX - from || span < messages - 1)
     fields_.fail();
-  if (messages > 2 && span != messages - 1) {
+  if (is_group_) {
+    members = fields_.number();
+    if (members == 0) fields_.fail();
+  } else if (messages > 2 && span != messages - 1) {
     postings_page = take_u32(fields_);
     postings_offset_ = fields_.number();
   }
@@ -451,9 +434,46 @@ std::optional<std::string> encode_index(const segment_summary& summary, const se
 
 std::optional<index_prefix> decode_index_prefix(std::string_view bytes,
                                                 const segment_file& segment) {
-  if (bytes.size() < index_prefix::bytes
-      || !bytes.starts_with(segment_identity(index_magic, segment)))
-    return std::nullopt;
+  return decode_prefix(bytes, segment_identity(index_magic, segment));
+}
+
+size_t index_page_bytes(uint64_t segment_bytes) {
+  return std::clamp<uint64_t>(segment_bytes / 64, 64, largest_page_bytes);
+}
+
+void put_place(std::string& out, page_place place) {
+  format::put_number(out, place.offset);
+  format::put_number(out, place.size);
+}
+
+page_place take_place(format::byte_reader& in) {
+  const uint32_t offset = take_u32(in);
+  return {offset, take_u32(in)};
+}
+
+std::string begin_index(std::string_view identity) {
+  std::string file{identity};
+  file.resize(index_prefix::bytes);
+  return file;
+}
+
+page_place append_page(std::string& file, std::string_view content, const data_key* key) {
+  const auto offset = static_cast<uint32_t>(file.size());
+  const std::string context = page_context({file.data(), identity_bytes}, offset);
+  file.append(content);
+  if (key != nullptr) key->encrypt_from(file, offset, context);
+  format::put_fixed(file, crc32c(std::string_view{file}.substr(offset)) ^ crc32c(context));
+  return {offset, static_cast<uint32_t>(file.size() - offset)};
+}
+
+void end_index(std::string& file, std::string_view head, const data_key* key) {
+  const page_place place = append_page(file, head, key);
+  format::put(&file[identity_bytes], place.offset);
+  format::put(&file[identity_bytes + sizeof place.offset], place.size);
+}
+
+std::optional<index_prefix> decode_prefix(std::string_view bytes, std::string_view expected) {
+  if (bytes.size() < index_prefix::bytes || !bytes.starts_with(expected)) return std::nullopt;
   return index_prefix{std::string{bytes.substr(0, identity_bytes)},
                       {format::get<uint32_t>(&bytes[identity_bytes]),
                        format::get<uint32_t>(&bytes[identity_bytes + sizeof(uint32_t)])}};

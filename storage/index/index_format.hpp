@@ -12,6 +12,7 @@
 // Pure. Decoders are safe on any bytes.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -34,7 +35,7 @@ struct page_place {
 
 /// The first bytes of the file, which are never encrypted.
 struct index_prefix {
-  static constexpr size_t bytes = 53;
+  static constexpr size_t identity_bytes = 45, bytes = 53;
   std::string identity; // of the segment's life and of the file's content; each page is bound to it
   page_place head;
 };
@@ -43,6 +44,7 @@ struct index_head {
   page_place slot_directory, list_directory;
   uint64_t record_bytes = 0, with_headers = 0; // of all messages
   std::shared_ptr<const gap_set> stored;       // the messages that have a slot
+  bool is_group = false;                       // a group list, which has only `list_directory`
 };
 
 struct index_slot {
@@ -102,7 +104,8 @@ private:
 /// Reads the runs of one page of the list: by subject, then by sequence.
 class run_reader {
 public:
-  explicit run_reader(std::string_view page) : fields_(page) {}
+  explicit run_reader(std::string_view page, bool is_group = false)
+      : fields_(page), is_group_(is_group) {}
 
   /// Moves to the next run. Returns false and stays at the end, and at bytes that make no sense.
   bool next();
@@ -116,9 +119,11 @@ public:
 
   uint32_t count = 0, first = 0, last = 0;
   uint32_t postings_page = 0; // its number, if it has postings
+  uint64_t members = 0;       // in a group list: a bit for each segment with the subject
 
 private:
   format::byte_reader fields_;
+  bool is_group_;
   std::string buffer_;
   size_t size_ = 0;
   uint64_t postings_offset_ = 0;
@@ -138,6 +143,24 @@ std::optional<index_head> decode_index_head(std::string_view page, const segment
                                             segment_summary& summary);
 /// Decodes any other opened page; null if it is malformed. Only a directory is checked at once.
 page_ptr decode_page(page_kind kind, std::string page);
+
+// The parts that a group list shares.
+
+/// Returns the size of the pages for so many bytes of a segment: small segments get small pages.
+size_t index_page_bytes(uint64_t segment_bytes);
+/// A page behind a long subject is larger, so that the directory stays a small part.
+inline size_t list_page_bytes(size_t page_bytes, std::string_view first_subject) {
+  return std::max(page_bytes, 8 * first_subject.size());
+}
+void put_place(std::string& out, page_place place);
+page_place take_place(format::byte_reader& in);
+/// Returns the prefix of a file, for append_page() and end_index().
+std::string begin_index(std::string_view identity);
+page_place append_page(std::string& file, std::string_view content, const data_key* key);
+/// Appends the head, and puts its place into the prefix.
+void end_index(std::string& file, std::string_view head, const data_key* key);
+/// Returns nothing unless the bytes have a prefix that starts with `expected`.
+std::optional<index_prefix> decode_prefix(std::string_view bytes, std::string_view expected);
 
 /// Decodes a whole file, for a segment whose index stays in memory.
 std::optional<segment_summary> decode_index(std::string_view bytes, const segment_file& segment,

@@ -60,6 +60,7 @@ void page_reader::note_miss(segment& in, const std::optional<page_request>& requ
 }
 
 bool page_reader::adopt_successor(segment& in) {
+  if (in.pages->head().is_group) return in.pages->is_lost(); // the members' lists serve
   const index_file_ptr newer = in.pages->successor();
   if (!newer && !in.pages->is_lost()) return false;
   if (newer && adopt(in, newer)) in.has_summary = in.has_summary && !newer->is_in_memory();
@@ -132,7 +133,8 @@ std::function<result<void>()> page_reader::take_misses() {
   for (auto at = misses_.begin(); at != misses_.end();) {
     const segment& in = **index_.segment_from(at->second.first);
     at->second.is_written = in.has_summary && !in.new_pages;
-    at = in.pages == at->second.index ? std::next(at) : misses_.erase(at);
+    at = in.pages == at->second.index || at->second.index->head().is_group ? std::next(at)
+                                                                           : misses_.erase(at);
   }
   if (!fetched_ && !misses_.empty()) fetched_ = std::make_shared<page_cache>(fetched_bytes);
   const std::optional<error> unkept = std::exchange(unkept_, std::nullopt);

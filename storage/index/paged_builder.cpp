@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
+
+#include "storage/index/group_list.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -100,13 +103,17 @@ result<bool> paged_builder::visit_list(segment& in, const subject_visitor& add) 
   stream_seq last{}; // of that subject so far
   uint64_t messages = 0;
   bool is_sound = true;
+  const bool is_group = in.pages->head().is_group;
+  const auto has_message = [&](stream_seq at) {
+    return is_group ? index_.contains(at) : in.gaps->has_message(at);
+  };
   const auto visit = [&](const visited_run& run) {
-    const auto part = run.count({}, format::max_sequence);
+    const auto part = is_group ? run.whole() : run.count({}, format::max_sequence);
     if (!part) return walk_outcome::miss;
     if (part->messages == 0) return walk_outcome::done;
     const int order = run.subject().compare(subject);
     is_sound = is_sound && (order > 0 || (order == 0 && part->first > last))
-               && in.gaps->has_message(part->first) && in.gaps->has_message(part->last);
+               && has_message(part->first) && has_message(part->last);
     if (is_sound) add(run.subject(), *part);
     subject = run.subject();
     last = part->last;
@@ -114,26 +121,32 @@ result<bool> paged_builder::visit_list(segment& in, const subject_visitor& add) 
     return walk_outcome::done;
   };
   const subject_filters::range all{};
-  for (run_walk walk; walk.advance(pages_, in, all, UINT64_MAX, visit) != walk_outcome::done;)
+  for (run_walk walk; walk.advance(pages_, in, all, UINT64_MAX, visit) != walk_outcome::done;) {
     if (auto done = fetch(); !done) return done.error();
-  return is_sound && messages == in.messages;
+    if (is_group && in.pages->is_lost()) return false;
+  }
+  if (is_sound && messages == in.messages) return true;
+  if (!in.pages->is_in_memory()) pages_.reject(in);
+  if (auto done = fetch(); !done) return done.error();
+  return false;
 }
 
 result<void> paged_builder::add_subjects() {
   subject_sums sums{index_};
   const subject_visitor add = std::bind_front(&subject_sums::add, &sums);
   bool is_sound = true;
+  const group_list* visited = nullptr;
   for (const auto& in : index_.segments) {
     if (!in->is_paged() || in->messages == 0) continue;
-    const auto fits = visit_list(*in, add);
+    if (in->group && std::exchange(visited, in->group.get()) == in->group.get()) continue;
+    const auto fits = visit_list(in->group ? in->group->whole : *in, add);
     if (!fits) return fits.error();
-    if (!*fits && !in->pages->is_in_memory()) pages_.reject(*in);
     is_sound = is_sound && *fits;
     if (is_sound) sums.end_segment();
     else sums.clear();
   }
   if (is_sound) sums.flush();
-  else pages_.fail({errc::io_failed, "an index file contradicts itself"});
+  else pages_.fail({errc::io_failed, "a list of subjects is damaged"});
   return fetch();
 }
 

@@ -1,5 +1,6 @@
 // Brings the paged segments into a stream's index at its start: their removals, then the totals of
-// their subjects. It reads their lists, and other pages only where messages were removed.
+// their subjects. It reads the lists of their groups or else their own, and other pages only where
+// messages were removed.
 //
 // Waits for the disk. An error of page_reader::failure() calls for another start.
 #pragma once
@@ -21,17 +22,18 @@ public:
   /// Visits the records in a range that paged segments have, also removed ones.
   result<void> visit_records(sequence_range range,
                              const std::function<void(stream_seq, const record_spot&)>& visit);
-  /// After all removals, and after the table has got the resident subjects. Removes each index
-  /// file whose list contradicts its head, and then fails.
+  /// After all removals, and after the table has got the resident subjects. Rejects each list that
+  /// is not sound, and then fails.
   result<void> add_subjects();
 
-private:
   using subject_visitor = std::function<void(std::string_view, const message_span&)>;
-
-  result<void> fetch();
-  /// Visits the messages of each run. Returns false unless the subjects ascend, and the runs add
-  /// up to the segment's messages.
+  /// Visits the messages of each run of a segment, or of a group's `whole`. Returns whether the
+  /// list is *sound*: its subjects ascend, and its runs add up to the messages. Otherwise it is
+  /// rejected.
   result<bool> visit_list(segment& in, const subject_visitor& add);
+
+private:
+  result<void> fetch();
 
   message_index& index_;
   page_reader& pages_;

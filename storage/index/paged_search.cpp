@@ -41,8 +41,8 @@ std::shared_ptr<segment> segment_pass::enter(const message_index& index,
   return *index.segment_from(low);
 }
 
-walk_outcome paged_count::advance(page_reader& pages, const subject_filters& filters,
-                                  uint64_t until) {
+walk_outcome paged_count::count_segment(page_reader& pages, const subject_filters& filters,
+                                        uint64_t until) {
   const message_index& index = pages.index();
   const auto visit = [&](const visited_run& run) {
     stream_seq low = low_;
@@ -57,32 +57,75 @@ walk_outcome paged_count::advance(page_reader& pages, const subject_filters& fil
     if (part->messages > 0) counted_.first = std::min(counted_.first, part->first);
     return walk_outcome::done;
   };
+  segment& in = **index.segment_from(high_ - 1);
+  const bool has_messages = high_ > index.settled_before() && in.is_paged()
+                            && in.gaps->next_message(low_).value_or(high_) < high_;
+  return has_messages ? walk_.advance(pages, in, filters, until, visit) : walk_outcome::done;
+}
+
+walk_outcome paged_count::count_group(page_reader& pages, const subject_filters& filters,
+                                      uint64_t until) {
+  const auto visit = [this](const visited_run& run) {
+    in_group_.messages += run.whole().messages;
+    in_group_.first = std::min(in_group_.first, run.first());
+    return walk_outcome::done;
+  };
+  const walk_outcome how = walk_.advance(pages, group_->whole, filters, until, visit);
+  if (how != walk_outcome::done) return how;
+  counted_.messages += in_group_.messages;
+  counted_.first = in_group_.first;
+  group_ = nullptr;
+  return how;
+}
+
+walk_outcome paged_count::choose_part(page_reader& pages, const subject_filters& filters,
+                                      stream_seq floor, uint64_t until) {
+  const message_index& index = pages.index();
+  walk_ = {};
+  if (const auto& group = (*index.segment_from(high_ - 1))->group;
+      group && group->end() == high_ && group->first() >= floor && group->is_exact(index)) {
+    group_ = group;
+    in_group_ = {0, counted_.first};
+    low_ = group->first();
+    return walk_outcome::done;
+  }
+  const auto how = sieve_.pass_backward(pages, filters, high_, floor, until);
+  low_ = high_;
+  if (how != walk_outcome::done || high_ <= floor) return how;
+  low_ = std::max(floor, (*index.segment_from(high_ - 1))->index.first());
+  if (low_ >= high_) low_ = floor;
+  return how;
+}
+
+walk_outcome paged_count::advance(page_reader& pages, const subject_filters& filters,
+                                  uint64_t until) {
+  const message_index& index = pages.index();
+  if (group_ && !group_->is_exact(index)) {
+    group_ = nullptr;
+    low_ = high_;
+  }
   for (;;) {
-    if (low_ == high_) {
-      const stream_seq floor = std::max(from_, index.marks.live);
-      if (high_ <= floor) return walk_outcome::done;
-      low_ = std::max(floor, (*index.segment_from(high_ - 1))->index.first());
-      if (low_ >= high_) low_ = floor;
-      walk_ = {};
-    }
-    segment& in = **index.segment_from(high_ - 1);
-    if (high_ > index.settled_before() && in.is_paged()
-        && in.gaps->next_message(low_).value_or(high_) < high_)
-      if (const auto how = walk_.advance(pages, in, filters, until, visit);
-          how != walk_outcome::done)
+    const stream_seq floor = std::max(from_, index.marks.live);
+    if (low_ == high_ && high_ > floor)
+      if (const auto how = choose_part(pages, filters, floor, until); how != walk_outcome::done)
         return how;
+    if (low_ == high_) return walk_outcome::done;
+    if (const auto how =
+            group_ ? count_group(pages, filters, until) : count_segment(pages, filters, until);
+        how != walk_outcome::done)
+      return how;
     high_ = low_;
     if (++index.steps >= until) return walk_outcome::more;
   }
 }
 
 void paged_count::on_remove(stream_seq sequence, std::string_view subject) {
-  if (sequence >= high_ || (sequence >= low_ && walk_.has_passed(subject, sequence)))
+  if (sequence >= high_ || (sequence >= low_ && !group_ && walk_.has_passed(subject, sequence)))
     --counted_.messages;
 }
 
 walk_outcome paged_first_search::advance(page_reader& pages, const subject_filters& filters,
-                                         stream_seq from, uint64_t until) {
+                                         group_sieve& sieve, stream_seq from, uint64_t until) {
   const message_index& index = pages.index();
   std::vector<stream_seq> matches;
   const auto visit = [&](const visited_run& run) {
@@ -99,6 +142,11 @@ walk_outcome paged_first_search::advance(page_reader& pages, const subject_filte
       end_ = pass_.high;
     }
     if (!in) return walk_outcome::done;
+    const stream_seq low = pass_.low;
+    if (const auto how = sieve.pass_forward(pages, filters, pass_.low, until);
+        how != walk_outcome::done)
+      return how;
+    if (pass_.low != low) continue;
     if (const auto how = pass_.walk.advance(pages, *in, filters, until, visit);
         how != walk_outcome::done)
       return how;
@@ -129,7 +177,13 @@ walk_outcome find_paged_before(page_reader& pages, std::string_view subject, str
   const auto e = index.subjects().find(subject);
   const stream_seq floor = std::max(index.marks.live, e && e->paged > 0 ? e->paged_first : before);
   const subject_filters::range only{std::string{subject}, true};
-  while (before > floor) {
+  for (group_sieve sieve; before > floor;) {
+    // A search that begins within a segment mostly ends there, and needs no group list.
+    if (before == index.segment_end(before - 1))
+      if (const auto how = sieve.pass_backward(pages, only, before, floor, until);
+          how != walk_outcome::done)
+        return how;
+    if (before <= floor) break;
     segment& in = **index.segment_from(before - 1);
     // The first walk finds the last run that begins in time, so that only this needs its postings.
     std::optional<stream_seq> begin;
@@ -163,7 +217,12 @@ walk_outcome find_paged_from(page_reader& pages, std::string_view subject, strea
                              uint64_t until) {
   const message_index& index = pages.index();
   const subject_filters::range only{std::string{subject}, true};
+  group_sieve sieve;
   for (from = index.next_live(from); from < index.resident_from(); from = index.next_live(from)) {
+    const stream_seq asked = from;
+    if (const auto how = sieve.pass_forward(pages, only, from, until); how != walk_outcome::done)
+      return how;
+    if (from != asked) continue;
     stream_seq found{};
     const auto read = [&](const visited_run& run) {
       const auto part = run.count(from, index.resident_from());

@@ -6,10 +6,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
 
+#include "storage/index/group_sieve.hpp"
 #include "storage/index/run_walk.hpp"
 
 namespace troupe::storage {
@@ -32,7 +34,7 @@ struct segment_pass {
 };
 
 /// Counts the matching messages from a sequence on, given those from a later one on. It goes
-/// backward, in O(segments x their matching subjects).
+/// backward, in O(lists x their matching subjects). An exact group list stands for its members.
 class paged_count {
 public:
   paged_count(stream_seq from, stream_seq counted_from, message_span counted)
@@ -46,9 +48,18 @@ public:
   const message_span& counted() const { return counted_; }
 
 private:
+  /// Chooses the part in front of `high_`. It stays empty if the count has reached `floor`.
+  walk_outcome choose_part(page_reader& pages, const subject_filters& filters, stream_seq floor,
+                           uint64_t until);
+  walk_outcome count_segment(page_reader& pages, const subject_filters& filters, uint64_t until);
+  walk_outcome count_group(page_reader& pages, const subject_filters& filters, uint64_t until);
+
   stream_seq from_;
   stream_seq low_, high_; // the part of a segment that the walk is for; all behind it is counted
   run_walk walk_;
+  std::shared_ptr<group_list> group_; // if that part is a whole group
+  message_span in_group_;             // counts only once the walk has ended without a removal there
+  group_sieve sieve_;
   message_span counted_;
 };
 
@@ -57,9 +68,10 @@ class paged_first_search {
 public:
   explicit paged_first_search(size_t most) : most_(most) {}
 
-  /// Passes over messages before `from`, which may grow from call to call.
-  walk_outcome advance(page_reader& pages, const subject_filters& filters, stream_seq from,
-                       uint64_t until);
+  /// Passes over messages before `from`, which may grow from call to call. The next search for
+  /// these filters should get the same sieve.
+  walk_outcome advance(page_reader& pages, const subject_filters& filters, group_sieve& sieve,
+                       stream_seq from, uint64_t until);
   /// No match is before it.
   stream_seq begin() const { return pass_.low; }
   /// At the end, each match before it has been found.

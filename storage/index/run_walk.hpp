@@ -1,4 +1,4 @@
-// Visits the runs of some subjects in the list of one paged segment, in bounded steps.
+// Visits the runs of some subjects in the list of one paged segment or group, in bounded steps.
 //
 // Its position is a subject and a sequence, so between the steps the segment may get another index
 // file, or become part of a copy.
@@ -40,6 +40,10 @@ public:
   /// No message lies outside of these two.
   stream_seq first() const { return std::max(from_, in_.index.first() + run_.first); }
   stream_seq last() const { return in_.index.first() + run_.last; }
+
+  /// These two are for the run of a group, which has no postings.
+  message_span whole() const { return {run_.count, first(), last()}; }
+  uint64_t members() const { return run_.members; }
 
   /// Replaces `out` by its messages from `low` up to but without `high`. Returns false at a miss.
   bool read(stream_seq low, stream_seq high, std::vector<stream_seq>& out) const;
@@ -153,7 +157,7 @@ walk_outcome run_walk::walk_page(page_reader& pages, segment& in, const index_pa
   if (!page) return walk_outcome::miss;
   const bool is_filtered = subjects.filters != nullptr && !range.is_subject;
   bool is_past = false; // of the subject at which the walk had paused
-  run_reader run{page->bytes};
+  run_reader run{page->bytes, index->head().is_group};
   while (run.next()) {
     const int order = is_past ? 1 : run.subject().compare(subject_);
     if (order < 0 || (order == 0 && in.index.first() + run.last < from_)) continue;

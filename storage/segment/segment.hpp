@@ -17,6 +17,7 @@
 
 namespace troupe::storage {
 
+class group_list;
 class index_file;
 
 struct segment {
@@ -52,6 +53,7 @@ struct segment {
   std::shared_ptr<const gap_set> gaps;
   std::shared_ptr<const index_file> pages;
   std::shared_ptr<const index_file> new_pages; // that a compaction has written, until they are used
+  std::shared_ptr<group_list> group;           // shared with its neighbours; may be null
 
   uint64_t end = 0;     // of what is staged
   uint64_t written = 0; // up to here the file may be read

@@ -2,14 +2,18 @@
 
 #include <utility>
 
-#include "storage/index/index_file.hpp"
+#include "storage/index/group_list.hpp"
 #include "storage/segment/segment_walk.hpp"
 
 namespace troupe::storage {
 
 segment_check::segment_check(stream_files files, std::shared_ptr<const segment> in)
     : files_(std::move(files)), in_(std::move(in)), pages_(in_->pages), number_(in_->number),
-      durable_(in_->durable), erasures_(in_->erasures) {}
+      durable_(in_->durable), erasures_(in_->erasures) {
+  if (const auto& list = in_->group;
+      list && list->is_usable() && list->first() == in_->index.first())
+    group_ = list->whole.pages;
+}
 
 result<bool> segment_check::is_intact() const {
   auto file = find_segment(files_, number_);
@@ -30,6 +34,7 @@ void segment_check::run() {
       found || (found.error().code != errc::unavailable && found.error().code != errc::unsupported);
   is_damaged_ = has_verdict_ && !(found && *found);
   if (pages_ && has_verdict_ && !is_damaged_) pages_->check(files_);
+  if (group_) check_group_list(files_, *group_);
 }
 
 } // namespace troupe::storage

@@ -1,4 +1,5 @@
 // Reads one segment of an open store and checks all its sums and its index file, for the scrubber.
+// A group list is checked with its first member.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +31,7 @@ private:
   stream_files files_;
   std::shared_ptr<const segment> in_;
   std::shared_ptr<const index_file> pages_;
+  std::shared_ptr<const index_file> group_; // the list of the group that begins with this segment
   uint64_t number_, durable_;
   size_t erasures_;
   bool has_verdict_ = false, is_damaged_ = false;

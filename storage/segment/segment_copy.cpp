@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "storage/compaction.hpp"
+#include "storage/index/group_list.hpp"
 #include "storage/index/index_file.hpp"
 #include "storage/segment/segment_image.hpp"
 #include "storage/segment/segment_walk.hpp"
@@ -101,6 +102,8 @@ public:
       if (from.number != header_.number) writer.discard(from.in->file->path);
       for (const std::string& path : files_.derived_paths(from.number))
         writer.discard(path);
+      if (from.gaps) writer.discard(files_.group_path(from.number));
+      drop_group_list(*from.in);
       from.in->file = nullptr;
     }
     segments.erase(at + 1, at + static_cast<ptrdiff_t>(sources_.size()));

@@ -77,6 +77,7 @@ result<void> erase_compressed(const stream_files& files, const segment_file& seg
 
 result<void> remove_index_durably(const stream_files& files, uint64_t number) {
   if (auto done = remove_index(files, number); !done) return done;
+  if (auto done = remove_file(*files.system, files.group_path(number)); !done) return done;
   return files.system->sync_directory(files.directory);
 }
 

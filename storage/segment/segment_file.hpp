@@ -27,6 +27,7 @@ struct stream_files {
   data_key_ptr key;
   std::function<void(sequence_range)> on_lost{}; // these as in store_options
   stream_seq synced{};
+  uint64_t group_size = 64;
   std::function<void(const error&)> on_read_failure{};
   std::shared_ptr<page_cache> cache{};
   std::function<void(const std::string& path)> on_bad_index{};
@@ -41,6 +42,12 @@ struct stream_files {
   /// Where those releases keep a segment's summary.
   std::string summary_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".idx";
+  }
+  /// Returns the lowest segment number of the group that has this one.
+  uint64_t group_of(uint64_t number) const { return number - (number - 1) % group_size; }
+  /// Returns the name of that group's list, which those releases delete too.
+  std::string group_path(uint64_t number) const {
+    return index_path(index_numbers + group_of(number));
   }
   /// Returns the files that go whenever a segment changes or goes.
   std::array<std::string, 2> derived_paths(uint64_t number) const {
@@ -77,7 +84,7 @@ struct message_bytes {
   size_t size = 0;
   stream_seq sequence{};
 };
-/// Overwrites a message with zeros, durably, and removes the index that names its subject. Does
+/// Overwrites a message with zeros, durably, and removes the lists that name its subject. Does
 /// nothing if the message is not there. A crash in the middle leaves its size and sequence intact.
 result<void> erase(const stream_files& files, const message_bytes& message);
 

@@ -55,7 +55,7 @@ public:
     // Later files go first, so that a crash in between changes nothing.
     if (auto done = remove_others(*entries); !done) return done.error();
     if (auto done = make_durable(); !done) return done.error();
-    return repaired_segments{std::move(segments_), cut_bytes_, is_vouched_};
+    return repaired_segments{std::move(segments_), cut_bytes_, is_vouched_, std::move(groups_)};
   }
 
 private:
@@ -150,6 +150,12 @@ private:
       const std::string& name = entry.name;
       uint64_t summary = file_number(name, ".idx");
       if (summary > stream_files::index_numbers) summary -= stream_files::index_numbers;
+      if (const uint64_t group = summary - stream_files::index_numbers;
+          summary > stream_files::index_numbers && !segments_.empty()
+          && group == files_.group_of(group)) {
+        groups_.push_back(group);
+        continue;
+      }
       const bool stays = kept.contains(file_number(name, ".seg")) && kept.contains(summary)
                          && (summary == 0 || summary != *kept.rbegin())
                          && !name.ends_with(".seg.new") && !name.ends_with(".tmp");
@@ -181,6 +187,7 @@ private:
 
   const stream_files& files_;
   std::vector<segment_file> segments_;
+  std::vector<uint64_t> groups_;
   size_t loaded_ = ~size_t{0};
   std::string bytes_;
   size_t vouching_ = 0;  // the last segment that vouches for anything

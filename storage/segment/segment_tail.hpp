@@ -18,7 +18,8 @@ namespace troupe::storage {
 struct repaired_segments {
   std::vector<segment_file> segments; // in order, and durable
   uint64_t cut_bytes = 0;
-  bool is_vouched = true; // no record stands behind the last durable offset
+  bool is_vouched = true;         // no record stands behind the last durable offset
+  std::vector<uint64_t> groups{}; // whose lists are there; they may be stale
 };
 
 /// Also removes unfinished and replaced files. Changes nothing if it refuses a file.

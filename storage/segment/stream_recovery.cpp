@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include "protocol/invariant.hpp"
+#include "storage/index/group_list.hpp"
 #include "storage/index/index_builder.hpp"
 #include "storage/index/paged_builder.hpp"
 #include "storage/segment/segment_summary.hpp"
@@ -41,8 +43,7 @@ public:
     };
     if (auto done = remove_paged({{}, value(live_)}); !done) return done.error();
     if (auto done = builder_.finish(live_, again); !done) return done.error();
-    if (paged_)
-      if (auto done = paged_->add_subjects(); !done) return done.error();
+    if (auto done = add_paged_subjects(found->groups); !done) return done.error();
     report_.live = live_;
     report_damage();
     if (auto done = find_unerased(); !done) return done.error();
@@ -121,6 +122,14 @@ private:
 
   result<void> remove_paged(sequence_range range) {
     return paged_ ? paged_->remove(range) : result<void>{};
+  }
+
+  result<void> add_paged_subjects(std::span<const uint64_t> groups) {
+    open_group_lists(files_, index_, groups);
+    const auto added = paged_ ? paged_->add_subjects() : result<void>{};
+    // Also after a failure, so that the next start does not meet a bad list again.
+    const auto removed = remove_unused_group_lists(files_, index_, groups);
+    return added ? removed : added;
   }
 
   /// Gives the segment its `pages`, unless it is the last one and takes more messages.
@@ -236,8 +245,12 @@ private:
   result<void> erase_again() {
     for (segment* const in : changed_)
       in->has_summary = false;
-    for (const message_bytes& message : unerased_)
+    for (const message_bytes& message : unerased_) {
+      if (const member_range members = members_of(files_, index_, message.segment);
+          !members.empty())
+        drop_group_list(members.front());
       if (auto done = erase(files_, message); !done) return done;
+    }
     return {};
   }
 

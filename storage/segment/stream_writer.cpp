@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "protocol/invariant.hpp"
+#include "storage/index/group_list.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -166,6 +167,7 @@ void stream_writer::erase(stream_seq sequence, const record_spot& record) {
   ++in.erasures;
   in.has_summary = false;
   in.new_pages = nullptr;
+  drop_group_list(in);
   ids_.on_erase(sequence);
   erased_.push_back(sequence);
   erases_.push_back({in.number, record.offset, record.size, sequence});
@@ -371,6 +373,8 @@ void stream_writer::add_removals(write_job& job) {
     job.removals_.push_back(in.file->path);
     job.removals_.push_back(files_->summary_path(in.number));
     if (!in.keeps_index_file) job.removals_.push_back(files_->index_path(in.number));
+    if (in.is_paged()) job.removals_.push_back(files_->group_path(in.number));
+    drop_group_list(in);
   }
 }
 

@@ -166,3 +166,34 @@ TEST_CASE("disk chores: a full disk is tried each second, and an idle small stor
   CHECK_FALSE(reserve.is_full());
   CHECK(chores.next_due() == disk_chores::time_point::max());
 }
+
+TEST_CASE("upkeep: the group lists of all streams take a tenth of the time, and need no write") {
+  upkept_bucket b;
+  storage::store_options options;
+  options.directory = "s";
+  options.segment_bytes = 1024;
+  options.pages = true;
+  options.group_size = 2;
+  options.cache = std::make_shared<storage::page_cache>(1 << 20);
+  b.upkeep.reset();
+  b.commits.reset();
+  b.store = std::move(*storage::stream_store::open(b.files, options));
+  for (int i = 0; i < 110; ++i)
+    b.store->append("a", "", "0123456789abcdef", 1);
+  REQUIRE(b.store->commit_here());
+  b.store = std::move(*storage::stream_store::open(b.files, options));
+  b.commits.emplace(*b.store, nullptr, commit_core::policy{});
+  b.upkeep.emplace(*b.store, storage::medium::disk, b.usage, b.node, b.now);
+
+  const auto first = b.upkeep->plan(b.now);
+  b.now += 2s;
+  b.upkeep->on_compacted(*first, first->run(), b.now);
+  b.turn();
+  CHECK(b.files.open(b.store->files().group_path(1)));
+  b.pass(17s);
+  CHECK_FALSE(b.files.open(b.store->files().group_path(3)));
+  b.pass(1s);
+  CHECK(b.files.open(b.store->files().group_path(3)));
+  // Two streams that began together pay one after the other.
+  CHECK(next_grouping(next_grouping(0s, 5s, 6s), 5s, 7s) == 35s);
+}

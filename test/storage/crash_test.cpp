@@ -128,6 +128,50 @@ TEST_CASE("crash: whole jobs are there, and all confirmed ones, after a stop at 
   CHECK((compactions > 0 || seeds < 20));
 }
 
+TEST_CASE("crash: group lists and their members agree after a stop at any call") {
+  int built = 0, used = 0;
+  for (const uint64_t seed : {2, 6, 10, 14})
+    for (uint64_t stop = 0;; ++stop) {
+      CAPTURE(seed, stop);
+      faulty_file_system files{seed * 1000 + stop};
+      REQUIRE(files.make_directory("s"));
+      store_options options = small_segments();
+      options.segment_bytes = 1024;
+      options.cache = std::make_shared<page_cache>(0);
+      options.on_bad_index = [](const std::string& path) {
+        REQUIRE_FALSE(path.starts_with("s/2")); // the index of a segment may be torn
+      };
+      stream_driver driver{files, options, seed};
+      driver.compress = false;
+      driver.open();
+      for (int i = 0; i < 60; ++i)
+        driver.append();
+      driver.commit();
+      driver.open();
+      files.stop_after = files.calls() + stop;
+      std::vector<stream_model> possible{driver.model};
+      for (int turn = 0; turn < 10; ++turn) {
+        const auto list = driver.store->plan_group_list();
+        if (const auto work = list ? list : driver.store->plan_compaction()) {
+          built += work->run() && list ? 1 : 0;
+          driver.store->compacted(*work);
+        }
+        if (turn % 2 == 1) driver.remove(driver.some_sequence(), turn % 4 == 1);
+        if (!commit_some(driver, possible)) break;
+      }
+      const bool has_stopped = files.calls() > files.stop_after;
+      driver.store.reset();
+      stop % 3 != 0 ? files.crash() : files.kill();
+      driver.open();
+      REQUIRE((driver.store->recovery().lost.empty() && driver.store->recovery().notes.empty()));
+      driver.adopt_one_of(possible);
+      for (const auto& in : driver.store->segments())
+        used += in->group ? 1 : 0;
+      if (!has_stopped) break;
+    }
+  CHECK((built > 100 && used > 100));
+}
+
 TEST_CASE("crash: flipped bits cost the messages that they hit, and those are reported") {
   for (uint64_t seed = 1; seed <= static_cast<uint64_t>(troupe::test::rounds(400)); ++seed) {
     CAPTURE(seed);

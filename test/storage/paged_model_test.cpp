@@ -48,6 +48,7 @@ public:
       if (driver_.pick(20) == 0) driver_.store->rest();
       if (driver_.pick(15) == 0) driver_.compact();
       if (spoils_ && driver_.pick(10) == 0) spoil_an_index();
+      if (spoils_ && driver_.pick(10) == 0) spoil_a_group_list();
       if (driver_.pick(50) == 0) reopen();
       note_state();
     }
@@ -72,7 +73,7 @@ private:
   void keep_up() {
     driver_.commit();
     const bool plans = driver_.pick(2) == 0 && !driver_.is_compacting;
-    if (const auto work = plans ? driver_.store->plan_compaction() : nullptr) {
+    if (const auto work = plans ? driver_.plan() : nullptr) {
       REQUIRE(work->run());
       driver_.store->compacted(*work);
       driver_.commit();
@@ -147,10 +148,20 @@ private:
     }
   }
 
+  void spoil_a_group_list() {
+    const auto& all = driver_.store->segments();
+    const std::shared_ptr<group_list> list = all[driver_.pick(all.size())]->group;
+    if (!list || !list->is_usable()) return;
+    if (driver_.pick(3) > 0) files_.flip(list->whole.file->path, driver_.pick(1 << 20));
+    else REQUIRE(remove_file(files_, list->whole.file->path));
+    meet_bad_index(list->whole);
+    paths_["bad group list met"] += list->is_dropped() ? 1 : 0;
+  }
+
   /// Has searches and removals from the middle go on without any page of that index in memory.
   void meet_bad_index(const segment& in) {
     const index_file_ptr index = in.pages;
-    driver_.options().cache->forget(index->key_of({}).first);
+    driver_.options().cache->forget(index->number());
     driver_.store->rest();
     const auto meanwhile = std::exchange(driver_.meanwhile, [] {});
     switch (driver_.pick(4)) {
@@ -192,6 +203,9 @@ private:
     paths_["unchaining"] += index.is_unchaining() ? 1 : 0;
     paths_["unchaining and unsettled"] += index.is_unchaining() && index.is_unsettled() ? 1 : 0;
     paths_["index outlives segment"] += first.keeps_index_file ? 1 : 0;
+    for (const auto& in : index.segments)
+      if (in->group && in->group->is_usable())
+        ++paths_[in->group->is_exact(index) ? "exact group list" : "inexact group list"];
     paths_["paged copy"] += first.is_paged() && first.pages->is_in_memory() ? 1 : 0;
   }
 
@@ -212,7 +226,8 @@ TEST_CASE("paging: a paged store does what the model does") {
   }
   for (const char* path :
        {"many paged", "unchaining", "unchaining and unsettled", "paged copy",
-        "index outlives segment", "paged last", "missed plan", "bad index", "bad page met"}) {
+        "index outlives segment", "paged last", "missed plan", "bad index", "bad page met",
+        "exact group list", "inexact group list", "bad group list met"}) {
     CAPTURE(path);
     CHECK((paths[path] > 0 || seeds < 24));
   }

@@ -80,6 +80,7 @@ public:
     options_.key = test_key(seed);
     if (seed % 4 >= 2) {
       options_.pages = true;
+      options_.group_size = 2 + seed / 4 % 3;
       if (!options_.cache) options_.cache = std::make_shared<page_cache>(seed % 3 * 5000);
       if (seed % 4 == 3) options_.withholds_page = withhold_pages(seed, 6);
     }
@@ -222,8 +223,14 @@ public:
     REQUIRE(store->state().unwritten == 0);
   }
 
+  /// Returns a compaction or the writing of a group list, which may come first.
+  std::shared_ptr<compaction> plan() {
+    auto work = options_.pages && pick(2) == 0 ? store->plan_group_list() : nullptr;
+    return work ? work : store->plan_compaction();
+  }
+
   void compact() {
-    const auto copy = store->plan_compaction();
+    const auto copy = plan();
     if (!copy) return;
     ++compactions;
     is_compacting = true;

@@ -187,6 +187,7 @@ result<stream_place> place_of(const node_storage& node, const storage::stream_me
   out.store.key = meta.key;
   out.store.segment_bytes = node.setup.segment_bytes;
   out.store.recent_bytes = node.setup.recent_bytes;
+  out.store.group_size = node.setup.group_size;
   out.store.withholds_page = node.setup.withholds_page;
   out.store.first = stream_seq{std::max<std::uint64_t>(config.first_seq, 1)};
   if (meta.id != 0) {
@@ -196,9 +197,7 @@ result<stream_place> place_of(const node_storage& node, const storage::stream_me
     out.store.on_read_failure = read_failure_listener(meta);
     if (node.setup.pages) out.store.cache = node.setup.cache;
     out.store.on_bad_index = [](const std::string& path) {
-      log::warn("JetStream: the index file \"{}\" is damaged or missing, and was built anew from "
-                "its segment",
-                path);
+      log::warn("JetStream: the index file \"{}\" is damaged or missing, and is built anew", path);
     };
     return out;
   }

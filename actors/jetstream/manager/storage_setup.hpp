@@ -19,6 +19,7 @@ struct storage_setup {
   std::size_t segment_bytes = 0;              // see store_options
   std::size_t file_segment_bytes = 0;         // of file streams, if `segment_bytes` is 0
   std::size_t recent_bytes = storage::store_options{}.recent_bytes;
+  std::uint64_t group_size = storage::store_options{}.group_size;
   std::uint64_t journal_bytes = storage::journal::usual_file_bytes;
   std::uint64_t spare_step_bytes = storage::disk_reserve::usual_step_bytes;
   std::uint64_t log_part_bytes = 0; // of the replicas' log; 0: by `max_file` and the volume

@@ -13,10 +13,11 @@
 namespace troupe::jetstream {
 
 struct space_meter {
-  std::atomic<std::int64_t> taken{0}, waste{0};  // bytes
-  std::atomic<std::int64_t> kept{0};             // bytes of removed segments, by snapshots
-  std::atomic<std::int64_t> writers{0};          // streams that are not quiet
-  std::atomic<std::int64_t> compacting{0};       // streams
+  std::atomic<std::int64_t> taken{0}, waste{0}; // bytes
+  std::atomic<std::int64_t> kept{0};            // bytes of removed segments, by snapshots
+  std::atomic<std::int64_t> writers{0};         // streams that are not quiet
+  std::atomic<std::int64_t> compacting{0};      // streams
+  std::atomic<std::int64_t> grouping_due{0};    // by the steady clock: no group list begins earlier
   std::shared_ptr<storage::volume_gauge> volume; // of a cluster node's disk
   std::atomic<std::int64_t> deferred{0};         // bytes of entries whose sync replicas defer
   deferral_limits deferral;                      // set before any stream opens

@@ -1,5 +1,7 @@
 #include "actors/jetstream/space/stream_upkeep.hpp"
 
+#include <utility>
+
 namespace troupe::jetstream {
 
 stream_upkeep::stream_upkeep(storage::stream_store& store, storage::medium kind,
@@ -53,20 +55,35 @@ void stream_upkeep::on_failure() {
 
 std::shared_ptr<storage::compaction> stream_upkeep::plan(nanos now) {
   if (!core_.plans(now)) return nullptr;
-  if (!store_.can_plan_compaction()) {
-    core_.on_plan_put_off(now);
+  core_.plan_again_at(nanos::max());
+  const bool can_plan = store_.can_plan_compaction();
+  auto work = can_plan ? store_.plan_compaction() : nullptr;
+  if (!work) work = plan_group_list(now);
+  if (work) core_.on_compaction_begun();
+  else if (can_plan) core_.on_nothing_to_compact(now);
+  else core_.on_plan_put_off(now);
+  compacting_.set(core_.is_compacting() ? 1 : 0);
+  return work;
+}
+
+std::shared_ptr<storage::compaction> stream_upkeep::plan_group_list(nanos now) {
+  auto work = store_.plan_group_list();
+  if (!work) return nullptr;
+  if (const nanos due{node_.grouping_due.load()}; now < due) {
+    core_.plan_again_at(due);
     return nullptr;
   }
-  auto work = store_.plan_compaction();
-  if (work) core_.on_compaction_begun();
-  else core_.on_nothing_to_compact(now);
-  compacting_.set(core_.is_compacting() ? 1 : 0);
+  grouping_since_ = now;
   return work;
 }
 
 void stream_upkeep::on_compacted(const storage::compaction& done, const result<void>& how,
                                  nanos now) {
   store_.compacted(done);
+  if (const auto began = std::exchange(grouping_since_, std::nullopt))
+    for (std::int64_t due = node_.grouping_due; !node_.grouping_due.compare_exchange_weak(
+             due, next_grouping(nanos{due}, *began, now).count());) {
+    }
   core_.on_compacted(how, now);
   compacting_.set(core_.is_compacting() ? 1 : 0);
 }

@@ -34,6 +34,9 @@ public:
   nanos next_due() const { return core_.next_due(); }
 
 private:
+  /// Returns null also if it has to wait for the node's share of time.
+  std::shared_ptr<storage::compaction> plan_group_list(nanos now);
+
   storage::stream_store& store_;
   const storage_meter& usage_;
   space_meter& node_;
@@ -41,6 +44,7 @@ private:
   space_meter::part taken_, waste_, writer_, compacting_;
   std::optional<space_meter::part> owed_; // to the volume
   storage::store_state seen_;
+  std::optional<nanos> grouping_since_; // of the compaction under way, if it writes a group list
 };
 
 } // namespace troupe::jetstream

@@ -34,6 +34,11 @@ std::int64_t room_by_volume(std::int64_t volume_room, std::int64_t headroom) {
   return volume_room - std::min(headroom / 4, on_disk.reserve / 4) - on_disk.reserve / 2;
 }
 
+std::chrono::nanoseconds next_grouping(std::chrono::nanoseconds due, std::chrono::nanoseconds began,
+                                       std::chrono::nanoseconds now) {
+  return std::max(due, began) + 10 * (now - began);
+}
+
 upkeep_core::upkeep_core(storage::medium kind, nanos now)
     : kind_(kind), quiet_at_(now + quiet_after) {}
 
@@ -97,8 +102,9 @@ upkeep_core::orders upkeep_core::advance(const storage::store_space& own, const 
 }
 
 upkeep_core::nanos upkeep_core::plan_due() const {
-  if (!wants_plan_ || is_running_) return nanos::max();
-  return std::max(paused_until_, planned_at_ + (is_urgent_ ? urgently_every : plan_every));
+  if (is_running_) return nanos::max();
+  const nanos wanted = planned_at_ + (is_urgent_ ? urgently_every : plan_every);
+  return std::max(paused_until_, std::min(plan_again_at_, wants_plan_ ? wanted : nanos::max()));
 }
 
 void upkeep_core::on_plan_put_off(nanos now) { paused_until_ = now + urgently_every; }

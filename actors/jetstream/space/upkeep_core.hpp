@@ -28,6 +28,11 @@ struct node_space {
 /// A `node_space::room` at which compaction gets eager before the volume refuses messages.
 std::int64_t room_by_volume(std::int64_t volume_room, std::int64_t headroom);
 
+/// Returns when the node's next group list may begin, after one has taken from `began` until `now`.
+/// So the lists of all streams take a tenth of one thread's time at most.
+std::chrono::nanoseconds next_grouping(std::chrono::nanoseconds due, std::chrono::nanoseconds began,
+                                       std::chrono::nanoseconds now);
+
 class upkeep_core {
 public:
   using nanos = std::chrono::nanoseconds;
@@ -54,6 +59,8 @@ public:
   void on_plan_put_off(nanos now);
   void on_nothing_to_compact(nanos now);
   void on_compaction_begun();
+  /// Has plans() ask again at this time without a further write. The last call counts.
+  void plan_again_at(nanos when) { plan_again_at_ = when; }
   void on_compacted(const result<void>& how, nanos now);
 
   bool is_quiet() const { return is_quiet_; }
@@ -70,7 +77,7 @@ private:
 
   storage::medium kind_;
   nanos quiet_at_, tidy_at_ = nanos::max(), recheck_at_ = nanos::max();
-  nanos planned_at_ = nanos::min(), paused_until_ = nanos::min();
+  nanos planned_at_ = nanos::min(), paused_until_ = nanos::min(), plan_again_at_ = nanos::max();
   bool is_quiet_ = true, wants_plan_ = true, is_urgent_ = false;
   bool is_compacting_ = false, is_running_ = false, holds_ = false;
 };

@@ -266,6 +266,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   // Half of the seeds page, most of them with room for a single page.
   for (simulated_host& host : world.hosts) {
     host.sizes.pages = seed % 4 == 1 || seed % 4 == 2 || shape.toggles_paging;
+    host.sizes.group_size = 2 + seed / 4 % 3;
     host.sizes.cache = std::make_shared<storage::page_cache>(seed % 3 == 0 ? 1 << 20 : 0);
   }
   if (shape.sabotage) shape.sabotage(world);
