@@ -16,7 +16,7 @@ constexpr std::string_view group_magic{"TRPIXG\r\n\1\0\1\0", 12};
 
 } // namespace
 
-std::string group_identity(member_range members) {
+std::string group_identity(const member_range& members) {
   std::array<unsigned char, index_prefix::identity_bytes - group_magic.size()> digest{};
   crypto_generichash_state state;
   crypto_generichash_init(&state, nullptr, 0, digest.size());

@@ -35,7 +35,7 @@ struct member_range {
 
 /// Returns the identity of the list of just these segments, with just their present messages.
 /// O(ranges of messages).
-std::string group_identity(member_range members);
+std::string group_identity(const member_range& members);
 
 /// Merges the lists of the members, the oldest first. It keeps two encoded lists in memory.
 class group_encoder {

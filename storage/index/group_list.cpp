@@ -54,7 +54,7 @@ result<void> read_all_pages(const stream_files& files, const index_file& list) {
 
 } // namespace
 
-group_list::group_list(const stream_files& files, member_range members)
+group_list::group_list(const stream_files& files, const member_range& members)
     : whole(header_of_group(files, members.front()), files.group_path(members.front().number)) {
   for (const auto& in : members) {
     bounds_.push_back(in->index.first());

@@ -26,7 +26,7 @@ namespace troupe::storage {
 class group_list {
 public:
   /// Notes the sequences and messages of a result of members_of().
-  group_list(const stream_files& files, member_range members);
+  group_list(const stream_files& files, const member_range& members);
 
   /// Stands for all members in a run_walk. Without `pages`, the group could not get a list.
   segment whole;

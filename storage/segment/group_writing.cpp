@@ -14,7 +14,8 @@ namespace {
 
 class group_writing final : public compaction {
 public:
-  group_writing(std::shared_ptr<const stream_files> files, member_range members, size_t max_bytes)
+  group_writing(std::shared_ptr<const stream_files> files, const member_range& members,
+                size_t max_bytes)
       : files_(std::move(files)), list_(std::make_shared<group_list>(*files_, members)),
         max_bytes_(max_bytes) {
     for (const auto& in : members) {
@@ -70,7 +71,7 @@ private:
                distance(part.last));
     };
     for (const auto& in : rows_.segments) {
-      const auto fits = in->messages == 0 ? result<bool>(true) : lists.visit_list(*in, add);
+      auto fits = in->messages == 0 ? result<bool>(true) : lists.visit_list(*in, add);
       if (pages.failure()) return false; // the store has erased or removed, or will see the loss
       if (!fits || !*fits) return fits;
       list.end_member();
