@@ -181,6 +181,7 @@ result<void> journal::add_entry(shared_file& target) {
   if (!identity) return identity.error();
   const auto bytes = read_part(*target.handle, target.durable, target.end - target.durable);
   if (!bytes) return bytes.error();
+  if (auto done = target.check_unsynced(); !done) return done; // its own sync then fails
   std::string body;
   format::put_sized(body, std::string_view{target.path}.substr(root_.size() + 1));
   format::put_fixed(body, *identity);

@@ -60,6 +60,7 @@ result<void> write_job::write(const write_step& step) {
     if (auto done = allocate(target, step.end); !done) return done;
   if (!step.pieces.empty())
     if (auto done = target.handle->write_at(step.pieces, step.offset); !done) return done;
+  if (leaves_unsynced_ && !step.pieces.empty()) target.note_unsynced(step.offset, step.pieces);
   target.end = step.end;
   target.allocated = std::max(target.allocated, target.end);
   if (target.allocated - target.end > step.most_ahead) return target.cut();

@@ -103,6 +103,7 @@ private:
   uint64_t most_ahead_ = 0;             // space is allocated in such steps at most
   const shared_file* active_ = nullptr; // the others are closed at the end
   bool has_messages_ = false;
+  bool leaves_unsynced_ = false; // on a disk
   bool zeros_ahead_ = false, is_frugal_ = false;
   bool full_ = false;
 };

@@ -142,16 +142,16 @@ TROUPE_CRC_TARGET uint32_t crc_by_instruction(uint32_t begin, const char* at, si
 
 } // namespace
 
-uint32_t portable_crc32c(std::string_view bytes) {
-  return ~crc_by_tables(~0U, bytes.data(), bytes.size());
+uint32_t portable_crc32c(std::string_view bytes, uint32_t before) {
+  return ~crc_by_tables(~before, bytes.data(), bytes.size());
 }
 
-uint32_t crc32c(std::string_view bytes) {
+uint32_t crc32c(std::string_view bytes, uint32_t before) {
 #ifdef TROUPE_CRC_TARGET
   static const bool has_instruction = has_crc_instruction();
-  if (has_instruction) return ~crc_by_instruction(~0U, bytes.data(), bytes.size());
+  if (has_instruction) return ~crc_by_instruction(~before, bytes.data(), bytes.size());
 #endif
-  return portable_crc32c(bytes);
+  return portable_crc32c(bytes, before);
 }
 
 } // namespace troupe

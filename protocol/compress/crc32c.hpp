@@ -8,9 +8,10 @@
 
 namespace troupe {
 
-uint32_t crc32c(std::string_view bytes);
+/// Returns the sum of `bytes`, or that of a longer text whose beginning has the sum `before`.
+uint32_t crc32c(std::string_view bytes, uint32_t before = 0);
 
 /// The same without the instruction, for other processors.
-uint32_t portable_crc32c(std::string_view bytes);
+uint32_t portable_crc32c(std::string_view bytes, uint32_t before = 0);
 
 } // namespace troupe

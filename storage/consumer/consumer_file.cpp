@@ -181,8 +181,11 @@ result<void> consumer_file::recover(opened& into, std::optional<stream_seq> last
   // After a failed sync these bytes are readable, but only a new write brings them to the disk.
   const auto unsynced =
       std::string_view{*log}.substr(0, now_->end).substr(std::min(now_->durable, now_->end));
-  if (auto done = write_part(**handle, now_->durable, unsynced); !done || !replay.is_torn())
-    return done;
+  const iovec piece{const_cast<char*>(unsynced.data()), unsynced.size()};
+  if (auto done = write_part(**handle, now_->durable, unsynced); !done) return done;
+  now_->note_unsynced(now_->durable, {&piece, 1});
+  now_->close();
+  if (!replay.is_torn()) return {};
   if (auto done = (*handle)->truncate(now_->end); !done) return done;
   return (*handle)->sync_data();
 }
@@ -280,6 +283,7 @@ result<void> consumer_file::append() {
   }
   const iovec piece{waiting_.data(), waiting_.size()};
   if (auto done = now_->handle->write_at({&piece, 1}, now_->end); !done) return done;
+  now_->note_unsynced(now_->end, {&piece, 1});
   now_->end = end;
   now_->is_vouched = false;
   waiting_.clear();
@@ -297,6 +301,8 @@ void consumer_file::vouch() {
   std::string record(format::log_record_bytes, '\0');
   format::seal_log_record(record, now_->salt, now_->durable, nullptr);
   if (!write_part(*now_->handle, now_->end, record)) return;
+  const iovec piece{record.data(), record.size()};
+  now_->note_unsynced(now_->end, {&piece, 1});
   now_->end += record.size();
   now_->allocated = std::max(now_->allocated, now_->end);
   now_->is_vouched = true;

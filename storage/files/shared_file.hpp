@@ -1,11 +1,16 @@
 // A file that jobs append to. It stays open between them only while the process has few files open,
 // so that the number of streams is not bound by the number of descriptors.
 //
+// The system may forget a failed write-back of a file that nobody has open, together with its
+// cached bytes. The sync of a file that was closed meanwhile therefore reads the unsynced bytes
+// back.
+//
 // `path` is for any thread. The rest belongs to the thread that runs the jobs, while there are any.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "protocol/result.hpp"
@@ -29,14 +34,12 @@ struct shared_file {
     handle = std::move(*opened);
     return {};
   }
+  /// Records a write that may have no sync before the file is closed.
+  void note_unsynced(uint64_t offset, std::span<const iovec> pieces);
+  /// Compares those writes with the open file, if it was closed since. `malformed`: they differ.
+  result<void> check_unsynced() const;
   /// Once for all jobs of a group commit.
-  result<void> sync(file_system& files) {
-    if (durable == end) return {};
-    if (auto done = open(files); !done) return done;
-    if (auto done = handle->sync_data(); !done) return done;
-    durable = end;
-    return {};
-  }
+  result<void> sync(file_system& files);
   /// Gives back the space behind the end.
   result<void> cut() {
     allocated = zeroed = end;
@@ -45,11 +48,20 @@ struct shared_file {
   void close() {
     handle = nullptr;
     permit = nullptr;
+    unsynced_.was_closed = true;
   }
   void close_unless_permitted(file_system& files, file_use use) {
     if (handle && !permit) permit = files.permit(use);
     if (!permit) close();
   }
+
+private:
+  struct summed_range {
+    uint64_t begin = 0, end = 0;
+    uint32_t sum = 0;
+    bool was_closed = false;
+  };
+  summed_range unsynced_; // void once `durable` has reached its end
 };
 
 } // namespace troupe::storage

@@ -309,6 +309,7 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
     return nullptr;
 
   job->files_ = files_;
+  job->leaves_unsynced_ = !unsynced_.empty() && options_.kind == medium::disk;
   job->active_ = active().file.get();
   job->number_ = ends.number = ++jobs_;
   job->last_ = index_.marks.next - 1;

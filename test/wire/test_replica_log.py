@@ -120,6 +120,21 @@ class NodeLog(ReplicaCase):
             self.assertEqual(self.at(self.late).bodies(name), {1: name.encode()})
         self.assertNotIn("damaged", self.cluster.log())
 
+    def test_a_write_that_a_closed_file_has_lost_returns_from_the_log(self) -> None:
+        (segment,) = files(self.late, "streams/*/*.seg")
+
+        def is_closed() -> bool:
+            return all(one.resolve() != segment.resolve() for one in pathlib.Path(f"/proc/{self.late.server.pid}/fd").iterdir())
+
+        wait_until(is_closed, "a rest")
+        self.a.store("s.a", "not synced")
+        wait_until(lambda: b"not synced" in segment.read_bytes() and is_closed(), "the write, and a rest")
+        segment.write_bytes(segment.read_bytes().replace(b"not synced", bytes(10)))  # as a failed write-back would
+        self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})["success"])  # it brings the sync
+        wait_until(lambda: "has lost writes that were not synced" in self.late.server.log(), "the finding")
+        wait_until(lambda: b"not synced" in content(self.late, "streams/*/*.seg"), "the message")
+        self.assertEqual(self.lead(self.late).bodies(), {1: b"one", 3: b"three", 4: b"not synced"})
+
     def test_sequences_go_on_beyond_63_bits(self) -> None:
         self.assertTrue(self.a.api("STREAM.PURGE.S", {"seq": 2**63 - 1})["success"])
         stored = {self.a.store("s.a", body): body for body in (b"a", b"b", b"c")}
