@@ -14,7 +14,7 @@ constexpr std::size_t most_unacked_appends = 4096;
 
 /// A missing ack on a busy route is probably late, and early repeats would lengthen the queue.
 core_time repeat_delay(const member_context& context, node_id follower) {
-  return context.is_busy(follower) ? group_beat : first_repeat_delay;
+  return context.load(follower) == route_load::quiet ? first_repeat_delay : group_beat;
 }
 
 /// On whole beats, so that many groups share one write to the socket.

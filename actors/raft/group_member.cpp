@@ -29,7 +29,7 @@ core_setup core_setup_of(member_setup& setup, std::function<void()> wake) {
   core.is_up = [port = setup.port](node_id node) {
     return node == port->self() ? port->is_fit() : port->is_up(node);
   };
-  core.is_busy = [port = setup.port](node_id node) { return port->is_busy(node); };
+  core.load = [port = setup.port](node_id node) { return port->load(node); };
   core.budgets.memory = setup.port->memory();
   core.budgets.admits = [port = setup.port, group = setup.group](node_id to, std::uint64_t bytes) {
     return port->admits(to, group, bytes);

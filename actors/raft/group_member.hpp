@@ -99,6 +99,8 @@ public:
   /// Sound, not receiving, with a leader, and since its start it has applied a commit index that
   /// it heard from a leader.
   bool is_current() const { return core_.is_current(); }
+  /// Returns whether a voter may lack an entry that was committed a beat ago. Needs a log.
+  bool has_lagging_voter() const { return core_.has_lagging_voter(); }
   /// The other members.
   std::vector<peer_status> peers() const { return core_.peers(); }
   /// The log has failed, so the member takes no part any more; empty otherwise.

@@ -108,6 +108,13 @@ log_index leader_role::held_by_all() const {
   return least;
 }
 
+bool leader_role::has_lagging_voter() const {
+  return std::ranges::any_of(followers_, [this](const follower_progress& follower) {
+    return follower.acked() < commit_a_beat_ago_
+           && context_.log.members().is_voter(follower.node());
+  });
+}
+
 bool leader_role::is_current(const follower_progress& follower) const {
   return follower.is_following(context_) && follower.acked() >= commit_a_beat_ago_
          && follower.reluctant() < reluctance::hole;
@@ -338,7 +345,8 @@ bool leader_role::send(core_time now) {
   const log_index last = context_.log.last().index;
   const bool is_new_batch = std::exchange(batch_end_, last) != last;
   if (is_new_batch) next_batch_by_ = now + longest_gathering;
-  const leader_facts facts{held_by_all(), round_, is_established(), is_idle(), is_new_batch};
+  const log_index held = context_.has_log && has_lagging_voter() ? log_index{} : held_by_all();
+  const leader_facts facts{held, round_, is_established(), is_idle(), is_new_batch};
   for (follower_progress& follower : followers_)
     if (!saves_work() || !is_spare(follower) || !follower.defer(context_, facts, now))
       follower.flush(context_, facts, now);

@@ -34,8 +34,8 @@ struct core_setup {
   node_id preferred_leader{};
   /// As the port has it now. For this node: whether it is fit.
   std::function<bool(node_id)> is_up;
-  /// See `raft_port::is_busy`.
-  std::function<bool(node_id)> is_busy = [](node_id) { return false; };
+  /// Of the route to that node.
+  std::function<route_load(node_id)> load = [](node_id) { return route_load::quiet; };
   safety_rules rules;
   group_limits limits;
   budget_access budgets;
@@ -66,7 +66,7 @@ struct member_context {
   explicit member_context(core_setup& setup)
       : group(setup.group), self(setup.self), start(setup.start), has_log(setup.has_log),
         rules(setup.rules), limits(setup.limits), is_up(std::move(setup.is_up)),
-        is_busy(std::move(setup.is_busy)), budgets(std::move(setup.budgets)),
+        load(std::move(setup.load)), budgets(std::move(setup.budgets)),
         log(setup.stored, std::move(setup.first), rules) {}
   member_context(const member_context&) = delete;
   member_context& operator=(const member_context&) = delete;
@@ -81,10 +81,10 @@ struct member_context {
   }
   /// A member that is about to stop syncs, so that its next start is sound.
   bool may_be_lazy() const { return has_log && reluctant <= reluctance::slow_disk; }
-  /// Returns whether this beat counts towards a peer's silence. On a busy route the peer's messages
-  /// are probably just late, and an election would add to the load.
+  /// Returns whether this beat counts towards a peer's silence. On a congested route the peer's
+  /// messages are probably just late, and an election would add to the load.
   bool counts_silence_of(node_id peer) const {
-    return beats % beats_per_busy_beat == 0 || !is_busy(peer);
+    return beats % beats_per_congested_beat == 0 || load(peer) != route_load::congested;
   }
   /// Calls `visit` for each voter and learner but this one.
   template <class Visit>
@@ -100,7 +100,8 @@ struct member_context {
   const bool has_log;
   const safety_rules rules;
   const group_limits limits;
-  const std::function<bool(node_id)> is_up, is_busy;
+  const std::function<bool(node_id)> is_up;
+  const std::function<route_load(node_id)> load;
   const budget_access budgets;
   member_log log;
   core_effects effects;

@@ -32,6 +32,7 @@ struct peer_gauges {
   const std::uint32_t reactors;
   std::atomic<bool> is_heard{false}; // by a port, since the last tick
   route_budget route;                // to it, of all ports
+  std::atomic<route_budget::nanos> congested_until{route_budget::nanos::min()};
 };
 
 /// From the liveness actor to the ports, with each change and each tick. Immutable.

@@ -9,8 +9,10 @@
 namespace troupe::raft {
 namespace {
 
-/// A port with a backlog sends more than this in a second, however small its window is.
+/// Of about a second.
 constexpr std::size_t busy_flow_bytes = route_budget::least_bytes / 2;
+/// From the last sign of a backlog. The ticks of an overloaded node come late.
+constexpr std::chrono::seconds congestion_lasts{2};
 
 } // namespace
 
@@ -92,6 +94,8 @@ void port_actor::on_turn_end() {
       if (const auto at = receivers_.find(group); at != receivers_.end()) at->second->on_admitted();
     if (!is_tick) continue;
     if (flow.is_up) send_probes(flow, flow.window.on_tick());
+    if (!std::exchange(flow.has_drained, flow.queue.empty()) && !flow.queue.empty())
+      report_backlog(flow);
     flow.recent_bytes = std::min(flow.recent_bytes, 8 * busy_flow_bytes) / 4 * 3;
     flow.queue.release_buffers();
     for (auto& [its_reactor, channel] : flow.inbound)
@@ -132,9 +136,24 @@ bool port_actor::admits(node_id to, group_id group, std::uint64_t bytes) {
   return at == flows_.end() || at->second.queue.admits(group, bytes);
 }
 
-bool port_actor::is_busy(node_id with) const {
+route_load port_actor::load(node_id with) const {
   const auto at = flows_.find(with);
-  return at != flows_.end() && at->second.recent_bytes >= busy_flow_bytes;
+  if (at == flows_.end()) return route_load::quiet;
+  if (home().now() < at->second.gauges->congested_until.load(std::memory_order_relaxed))
+    return route_load::congested;
+  return at->second.recent_bytes >= busy_flow_bytes ? route_load::busy : route_load::quiet;
+}
+
+/// A probe passes the queue. Releases up to 0.2.0 ignore its group.
+void port_actor::report_backlog(peer_flow& to) {
+  note_congestion(to);
+  const piece_queue::piece& next = to.queue.front();
+  const std::size_t channel = value(next.lane) % to.window.channels();
+  send_control(to, envelope_kind::probe, channel, to.window.position(channel), next.group);
+}
+
+void port_actor::note_congestion(peer_flow& with) {
+  with.gauges->congested_until.store(home().now() + congestion_lasts, std::memory_order_relaxed);
 }
 
 /// False: the queue was dropped.
@@ -157,6 +176,7 @@ bool port_actor::send_waiting(peer_flow& to) {
     if (to.window.on_sent(channel, next.bytes.size(), home().now()))
       send_control(to, envelope_kind::probe, channel, head.position);
   }
+  to.has_drained = to.has_drained || to.queue.empty();
   if (to.queue.empty()) return true;
   send_probes(to, to.window.on_blocked());
   if (!to.is_up) to.queue.clear();
@@ -170,8 +190,9 @@ void port_actor::send_probes(peer_flow& to, const std::vector<std::size_t>& chan
 
 /// The lane with a reactor's number leads to that reactor.
 void port_actor::send_control(peer_flow& to, envelope_kind kind, std::size_t channel,
-                              std::uint64_t position) {
+                              std::uint64_t position, group_id waiting) {
   envelope head = envelope_for(to);
+  head.group = waiting;
   head.kind = kind;
   head.position = position;
   std::array<char, envelope_bytes> bytes{};
@@ -208,6 +229,7 @@ void port_actor::on_payload(std::string_view payload) {
   case envelope_kind::piece:
     return take_piece(from, *head, payload.substr(envelope_bytes));
   case envelope_kind::probe:
+    if (head->group != group_id{}) note_congestion(from);
     channel_of(from, *head).on_probe(head->position);
     return acknowledge(from, head->reactor, channel_of(from, *head));
   case envelope_kind::ack:

@@ -52,7 +52,7 @@ public:
   bool send(node_id to, lane_number lane, group_id group,
             std::span<const std::string_view> parts) override;
   bool admits(node_id to, group_id group, std::uint64_t bytes) override;
-  bool is_busy(node_id with) const override;
+  route_load load(node_id with) const override;
   std::shared_ptr<memory_budget> memory() const override { return network_->setup.memory; }
   std::span<const peer_state> peers() const override { return view_->peers; }
   const peer_state* peer(node_id node) const override;
@@ -76,6 +76,7 @@ private:
     std::vector<std::string> subjects;           // by its reactor, made when first needed
     std::size_t recent_bytes = 0;                // in both directions, of about a second
     bool is_up = false, is_back = false;
+    bool has_drained = true; // the queue was empty at some time since the last tick
   };
 
   void open();
@@ -86,8 +87,11 @@ private:
   void acknowledge(peer_flow& from, reactor_index its_reactor, reassembly& channel);
   reassembly& channel_of(peer_flow& from, const envelope& head);
   bool send_waiting(peer_flow& to);
+  void report_backlog(peer_flow& to);
+  void note_congestion(peer_flow& with);
   void send_probes(peer_flow& to, const std::vector<std::size_t>& channels);
-  void send_control(peer_flow& to, envelope_kind kind, std::size_t channel, std::uint64_t position);
+  void send_control(peer_flow& to, envelope_kind kind, std::size_t channel, std::uint64_t position,
+                    group_id waiting = {});
   envelope envelope_for(const peer_flow& to) const;
   void tell_receivers();
 

@@ -345,6 +345,11 @@ bool raft_core::is_current() const {
   return has_caught_up_ && !log().is_in_doubt() && !needs_transfer() && has_leader();
 }
 
+bool raft_core::has_lagging_voter() const {
+  if (leader_) return leader_->has_lagging_voter();
+  return !has_leader() || follower_->held_by_all() == log_index{};
+}
+
 leader_progress raft_core::progress_of_leader() const {
   if (leader_) return {log().term(), log().committed(), log().last().index};
   return follower_ && has_leader() ? follower_->progress() : leader_progress{};

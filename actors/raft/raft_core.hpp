@@ -69,6 +69,8 @@ public:
   bool is_leader() const { return leader_ != nullptr; }
   node_id leader() const;
   bool is_current() const;
+  /// Returns whether a voter may lack an entry that was committed a beat ago. Needs a log.
+  bool has_lagging_voter() const;
   std::vector<peer_status> peers() const;
 
   // Applying.

@@ -15,6 +15,7 @@
 
 #include "actors/raft/memory_budget.hpp"
 #include "actors/raft/peer_state.hpp"
+#include "actors/raft/raft_rules.hpp"
 #include "actors/reactor/reactor.hpp"
 #include "protocol/raft/ids.hpp"
 
@@ -50,9 +51,7 @@ public:
   /// Whether the route has room for so many bytes that could also wait with their group. If not,
   /// `on_admitted` or `on_peers` follows.
   virtual bool admits(node_id /*to*/, group_id /*group*/, std::uint64_t /*bytes*/) { return true; }
-  /// Returns whether so much has lately passed to and from that node that a group's messages may be
-  /// waiting behind those of others.
-  virtual bool is_busy(node_id /*with*/) const { return false; }
+  virtual route_load load(node_id /*with*/) const { return route_load::quiet; }
   /// Of the node.
   virtual std::shared_ptr<memory_budget> memory() const {
     return std::make_shared<memory_budget>();

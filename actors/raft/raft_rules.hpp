@@ -51,9 +51,16 @@ struct group_limits {
 /// patience for each so many bytes.
 inline constexpr std::uint64_t bytes_per_beat = 4 << 20;
 
-/// On a busy route, only one in so many beats without a message counts as silence. The election
-/// still has to come before held publishes give up.
-inline constexpr std::uint64_t beats_per_busy_beat = 3;
+/// The recent traffic between two nodes, in both directions.
+enum class route_load : std::uint8_t {
+  quiet,
+  busy,      // an answer may be late
+  congested, // messages have waited in a port of either node for a whole tick
+};
+
+/// On a congested route, only one in so many beats without a message counts as silence. The
+/// election still has to come before held publishes give up.
+inline constexpr std::uint64_t beats_per_congested_beat = 3;
 
 /// A leader that is short of CPU holds no larger batch back.
 inline constexpr std::uint64_t most_gathered_bytes = 256 << 10;

@@ -35,7 +35,7 @@ struct envelope {
   incarnation sender_start{}, receiver_start{};
   /// The bytes of all pieces on the channel so far, with their heads and with this one.
   std::uint64_t position = 0;
-  group_id group{};
+  group_id group{}; // in a probe: none, or one whose messages wait behind a backlog of the sender
   std::uint32_t total = 0, offset = 0; // the message's size, and where this piece begins in it
   level_number level = first_level;    // at which the sender writes
 

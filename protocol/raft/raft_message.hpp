@@ -52,7 +52,7 @@ struct doubt_notice {
 struct append_request {
   log_position previous;
   log_index commit{}, last{};    // of the leader's log
-  log_index held_by_all{};       // the followers that are up have acked it
+  log_index held_by_all{};       // by the followers that are up; with a log, 0 while a voter lags
   std::uint64_t round = 0;       // the newest read round
   std::uint64_t bytes_ahead = 0; // of a large append that follows; the same asks for a rest
   bool wants_answer = false;     // even if there is no new ack

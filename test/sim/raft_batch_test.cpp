@@ -73,9 +73,10 @@ TEST_CASE("raft batches: the spare follower stands in, and hurries for a read", 
   }
 }
 
-TEST_CASE("raft batches: a group waits longer on a busy route, and repeats less", "[raft]") {
+TEST_CASE("raft batches: a group repeats less on a busy route, and outwaits congestion", "[raft]") {
   busy_group group{false};
-  const bool is_busy = group.options.is_busy = GENERATE(false, true);
+  const route_load load = group.options.load =
+      GENERATE(route_load::quiet, route_load::busy, route_load::congested);
   const term_number term = group.one.log().term();
   const auto is_led = [&] { return group.leader() == 1 && group[2].core->leader() == node_id{1}; };
   std::size_t sent = 0;
@@ -84,9 +85,11 @@ TEST_CASE("raft batches: a group waits longer on a busy route, and repeats less"
     return false;
   };
   group.publish(1, 900ms);
-  CHECK((is_busy ? sent == 1 : sent > 3));
-  group.run(6s);
-  CHECK(is_led() == is_busy);
+  CHECK((load == route_load::quiet ? sent > 3 : sent == 1));
+  group.run(4s);
+  CHECK(is_led() == (load == route_load::congested));
+  group.run(2s);
+  CHECK(is_led() == (load == route_load::congested));
   CHECK(group.one.log().term() == term);
   group.run(6s);
   CHECK(group[2].core->leader() == node_id{});
@@ -96,7 +99,7 @@ TEST_CASE("raft batches: a group waits longer on a busy route, and repeats less"
 
 TEST_CASE("raft batches: a delayed commit index goes with the next append", "[raft]") {
   busy_group group{false};
-  group.options.is_busy = true;
+  group.options.load = route_load::congested;
   group.one.core->delay_commit_notices(500ms);
   group.publish(1, 300ms);
   const std::size_t before = group.messages;

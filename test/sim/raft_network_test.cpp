@@ -293,6 +293,28 @@ TEST_CASE("raft network: a large message waits for acks and keeps its sender up"
   CHECK((arrived == std::vector<std::string>{large, "behind"}));
 }
 
+TEST_CASE("raft network: both ends know of a backlog, which traffic alone is not", "[raft]") {
+  using raft::route_load;
+  networked_cluster cluster(1, 2);
+  const auto have = [&](route_load load) {
+    return cluster.port(0).load(id_of_node(1)) == load
+           && cluster.port(1).load(id_of_node(0)) == load;
+  };
+  CHECK(have(route_load::quiet));
+  for (int n = 0; n < 20; ++n) {
+    REQUIRE(cluster.send(0, 1, 1, patterned_bytes(30'000)));
+    cluster.run(100ms);
+  }
+  CHECK(have(route_load::busy));
+  cluster.world.stall(1, 0); // the acks
+  REQUIRE(cluster.send(0, 1, 1, patterned_bytes(4 * one_mebibyte)));
+  cluster.run(900ms);
+  CHECK(have(route_load::congested));
+  cluster.world.heal();
+  cluster.run(10s);
+  CHECK(have(route_load::quiet));
+}
+
 TEST_CASE("raft network: a stopped peer is down, bounded, and served again after a loss",
           "[raft]") {
   networked_cluster cluster(1, 2, "pool_size: -1, compression: off");

@@ -34,7 +34,8 @@ struct toy_options {
   core_time least_sync{};                            // at most `sync`
   unsigned loss = 0, repeats = 0, stragglers = 0;    // of 1,000 messages
   std::uint64_t catchup = memory_budget::usual_bytes;
-  bool is_lazy = false, is_short_of_cpu = false, is_busy = false;
+  bool is_lazy = false, is_short_of_cpu = false;
+  route_load load = route_load::quiet;
 };
 
 class toy_group;

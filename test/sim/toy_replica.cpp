@@ -35,7 +35,7 @@ void toy_replica::start() {
     setup.first.members = group_.checker.members;
   }
   setup.preferred_leader = node_id{options.preferred};
-  setup.is_busy = [this](node_id) { return group_.options.is_busy; };
+  setup.load = [this](node_id) { return group_.options.load; };
   setup.is_up = [this](node_id node) { return sees_up.at(value(node)); };
   setup.rules = options.rules;
   setup.limits = options.limits;
