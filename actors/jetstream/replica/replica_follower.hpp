@@ -53,6 +53,7 @@ public:
   void set_urgent(bool is_urgent);
   /// Lets the files be synced within a second.
   void end_deferral();
+  bool is_deferring() const { return deferral_.bytes() > 0; }
   /// Returns how long the files wait for more entries before they are written.
   nanos write_delay() const { return write_delay_; }
 

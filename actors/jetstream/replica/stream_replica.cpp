@@ -207,8 +207,11 @@ void stream_replica::follow() {
   follower_->set_urgent(reluctance() > raft::reluctance::slow_disk || s_.setup.place.wish
                         || s_.core.config().republish
                         || !std::ranges::all_of(member_.members().voters, is_up));
-  // The followers would not write the entries sooner, and their gets ask for the commit index.
-  member_.delay_commit_notices(follower_->write_delay() - deferral_limits::min_write_delay);
+  if (follower_->is_deferring() && member_.has_lagging_voter()) follower_->end_deferral();
+  // The followers would not write the entries sooner. They need them for gets without a leader.
+  member_.delay_commit_notices(s_.core.config().allow_direct
+                                   ? nanos{}
+                                   : follower_->write_delay() - deferral_limits::min_write_delay);
   if (const auto ok = leader_ ? result<void>() : catch_up(); !ok) {
     repair_.look_at_reads();
     if (!repair_.order() && ok.error().code != errc::io_failed)
