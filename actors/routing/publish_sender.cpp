@@ -84,7 +84,7 @@ void publish_sender::set_waiting(bool is_waiting) {
 publish_sender::stream::stream(publish_sender& owner, std::string_view name)
     : all(owner), group(name), probe_to(publish_probe_subject(name)), stamped(name),
       core(*this, owner.id_, owner.admitted_ + 1),
-      takes_stamps(owner.receipts_ != nullptr && owner.shard_.core().has_interest(probe_to)),
+      takes_stamps(owner.shard_.core().has_interest(probe_to)),
       has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {
   if (owner.interest_in(*this) == leader_interest::member) led_at = owner.now();
 }
@@ -108,6 +108,12 @@ publish_sender::admission publish_sender::admit(std::string_view group, const me
     refuse(to, m, "an earlier chunk of this object has found no leader; put the object again");
     return {true};
   }
+  // Shared interest shows a change before `on_interest` comes. Until that has subscribed to the
+  // receipts, they are lost, and its probe asks for them again.
+  if (const shard_core& core = shard_.core();
+      !to.takes_stamps && std::exchange(to.checked_epoch, core.epoch()) != core.epoch()
+      && core.has_interest(to.probe_to))
+    follow_interest(to);
   if (!to.takes_stamps
       && (to.core.count() == 0 || now() >= to.stamps_ended_at + wait_for_last_receipt))
     return {};
@@ -197,9 +203,11 @@ void publish_sender::on_interest(std::string_view group) {
   shard_.publish_at_turn_end();
   if (receipts_ == nullptr)
     receipts_ = shard_.core().subscribe(this, receipt_subject(id_), {}, "js");
-  const auto at = streams_.find(group);
-  if (at == streams_.end()) return;
-  stream& one = at->second;
+  if (const auto at = streams_.find(group); at != streams_.end()) follow_interest(at->second);
+}
+
+void publish_sender::follow_interest(stream& one) {
+  shard_.publish_at_turn_end();
   const bool takes_stamps = shard_.core().has_interest(one.probe_to);
   if (std::exchange(one.takes_stamps, takes_stamps) != takes_stamps) {
     one.stamps_ended_at = now();
@@ -308,6 +316,7 @@ void publish_sender::on_timer() {
     hold_core& core = at->second.core;
     const bool is_idle = core.count() == 0 && now() >= core.heard_at() + sender_idle_after;
     if (is_idle) core.close();
+    if (is_idle) std::erase(due_, &at->second);
     at = is_idle ? streams_.erase(at) : std::next(at);
   }
   set_waiting(

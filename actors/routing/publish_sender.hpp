@@ -66,7 +66,8 @@ private:
     std::string stamped;
     hold_core core;
     std::vector<producer_ref> paused;
-    std::size_t counted_bytes = 0; // in the node's budget
+    std::size_t counted_bytes = 0;   // in the node's budget
+    std::uint64_t checked_epoch = 0; // of the shard, when it last took no stamps
     nanos led_at{}, stamps_ended_at{};
     bool has_ended = false; // by an order: its interest has gone without a standby
     bool takes_stamps = false, has_no_ack = false;
@@ -88,6 +89,7 @@ private:
   connection_kind kind() const override { return connection_kind::jetstream; }
 
   stream& stream_of(std::string_view group);
+  void follow_interest(stream& one);
   void refuse(stream& to, const message& m, std::string_view reason, bool is_overload = false);
   void count_failure(const message& m, std::string_view reason);
   void count_bytes(stream& one);

@@ -51,46 +51,55 @@ void result_builder::build(const subject_index& index, std::string_view subject,
   out.result = {out.plain, out.queues, remote};
 }
 
-void result_builder::build(const subject_index& own, const subject_index& all, reactor_index self,
-                           std::string_view subject, uint64_t hash, cached_match& out) {
+void result_builder::collect(const subject_index& all, reactor_index self, std::string_view subject,
+                             uint64_t hash) {
   const uint64_t here = place_bit(self);
-  uint64_t plain = 0;
-  bool may_be_here = own.has_changes();
+  shared_plain_ = 0;
+  has_own_group_ = false;
   shared_groups_.clear();
+  shared_names_.clear();
+  shared_weights_.clear();
   all.walk(subject, hash, scratch_, [&](const subject_index::node& n) {
-    plain |= n.remote_plain;
+    shared_plain_ |= n.remote_plain;
     all.visit_groups(n, [&](const subject_index::group& one) {
-      may_be_here = may_be_here || one.wanted_by(here);
-      if (one.wanted_by(~here)) shared_groups_.push_back({all.queue_name(one), one.remote});
+      has_own_group_ = has_own_group_ || one.wanted_by(here);
+      if (!one.wanted_by(~here)) return;
+      const std::string_view name = all.queue_name(one);
+      shared_groups_.push_back(
+          {shared_names_.size(), name.size(), shared_weights_.size(), one.remote.size()});
+      shared_names_ += name;
+      shared_weights_.insert(shared_weights_.end(), one.remote.begin(), one.remote.end());
     });
     return true;
   });
-  if (may_be_here || (plain & here) != 0) build(own, subject, hash, out);
+}
+
+void result_builder::build_collected(const subject_index& own, reactor_index self,
+                                     std::string_view subject, uint64_t hash, cached_match& out) {
+  const uint64_t here = place_bit(self);
+  if (has_own_group_ || (shared_plain_ & here) != 0 || own.has_changes())
+    build(own, subject, hash, out);
   if (!shared_groups_.empty()) add_shared_groups(self, out);
-  out.result = {out.plain, out.queues, plain & ~here};
+  out.result = {out.plain, out.queues, shared_plain_ & ~here};
 }
 
 /// Adds the other reactors' members to the groups in `out`, and the groups that have none here.
 void result_builder::add_shared_groups(reactor_index self, cached_match& out) {
-  std::ranges::sort(shared_groups_, {}, &shared_group::name);
+  out.names.assign(shared_names_.begin(), shared_names_.end());
+  const auto name_of = [&](const shared_group& one) {
+    return std::string_view{out.names.data() + one.name_at, one.name_size};
+  };
+  std::ranges::sort(shared_groups_, {}, name_of);
   std::ranges::sort(out.queues, {}, &queue_match::name);
-  size_t weights = 0;
-  size_t name_bytes = 0;
-  for (const shared_group& one : shared_groups_) {
-    weights += one.weights.size();
-    name_bytes += one.name.size();
-  }
-  out.remote.reserve(weights); // no growth below: spans point into them
-  out.names.clear();
-  out.names.reserve(name_bytes);
+  out.remote.reserve(shared_weights_.size()); // no growth below: spans point into it
   const size_t own_groups = out.queues.size();
   size_t own = 0;
   for (auto at = shared_groups_.begin(); at != shared_groups_.end();) {
-    const std::string_view name = at->name;
+    const std::string_view name = name_of(*at);
     const size_t remote_at = out.remote.size();
     uint64_t total = 0;
-    for (uint64_t listed = 0; at != shared_groups_.end() && at->name == name; ++at)
-      for (const remote_weight& one : at->weights) {
+    for (uint64_t listed = 0; at != shared_groups_.end() && name_of(*at) == name; ++at)
+      for (const remote_weight& one : std::span(shared_weights_).subspan(at->weights_at, at->weight_count)) {
         if (one.reactor == self) continue;
         total += add_weight(out.remote, one, (listed & place_bit(one.reactor)) != 0);
         listed |= place_bit(one.reactor);
@@ -99,8 +108,7 @@ void result_builder::add_shared_groups(reactor_index self, cached_match& out) {
       ++own;
     const bool is_own = own < own_groups && out.queues[own].name == name;
     queue_match& group = is_own ? out.queues[own] : out.queues.emplace_back();
-    if (!is_own)
-      group.name = {&*out.names.insert(out.names.end(), name.begin(), name.end()), name.size()};
+    if (!is_own) group.name = name;
     group.remote = std::span(out.remote).subspan(remote_at);
     group.total_weight += total;
   }

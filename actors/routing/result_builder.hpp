@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,10 +21,13 @@ public:
   /// all others into `out`.
   void build(const subject_index& index, std::string_view subject, uint64_t hash,
              cached_match& out);
-  /// The same where `own` has only the subscriptions of reactor `self`, and `all` the announced
-  /// interest of all reactors. No span points into `all`.
-  void build(const subject_index& own, const subject_index& all, reactor_index self,
-             std::string_view subject, uint64_t hash, cached_match& out);
+  /// Copies the matching interest out of `all`, which has that of all reactors. Its cost grows with
+  /// the matching filters and queue groups, not with their subscriptions.
+  void collect(const subject_index& all, reactor_index self, std::string_view subject,
+               uint64_t hash);
+  /// Fills `out` from that copy and from `own`, which has the subscriptions of reactor `self`.
+  void build_collected(const subject_index& own, reactor_index self, std::string_view subject,
+                       uint64_t hash, cached_match& out);
 
 private:
   /// Groups of one name: those of groups_ from `first` on, linked by next_.
@@ -34,8 +38,8 @@ private:
   };
 
   struct shared_group {
-    std::string_view name;
-    std::span<const remote_weight> weights;
+    size_t name_at, name_size;       // in shared_names_
+    size_t weights_at, weight_count; // in shared_weights_
   };
 
   void add_shared_groups(reactor_index self, cached_match& out);
@@ -46,7 +50,12 @@ private:
   std::vector<uint32_t> next_;   // place in groups_ of the next of the same name
   std::vector<merged_group> merged_;
   uint64_t mark_ = 0;
+  // What `collect` has found.
   std::vector<shared_group> shared_groups_; // with members elsewhere
+  std::string shared_names_;
+  std::vector<remote_weight> shared_weights_;
+  uint64_t shared_plain_ = 0;
+  bool has_own_group_ = false;
   subject_index::walk_scratch scratch_;
 };
 

@@ -39,6 +39,18 @@ uint64_t pick_below(uint64_t& state, uint64_t bound) {
   return static_cast<uint64_t>((static_cast<unsigned __int128>(next_random(state)) * bound) >> 64);
 }
 
+/// Pulls and direct gets go to the subscriptions of their streams instead.
+bool is_gate_request(std::string_view subject) {
+  return subject.starts_with("$JS.API.") && !subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.")
+         && !subject.starts_with("$JS.API.DIRECT.GET.");
+}
+
+bool may_match_gate_request(std::string_view filter) {
+  if (filter.starts_with("$JS.API.")) return is_gate_request(filter);
+  return filter.starts_with('*') || filter.starts_with('>') || filter.starts_with("$JS.*")
+         || filter.starts_with("$JS.>");
+}
+
 } // namespace
 
 shard_actor::shard_actor(caf::actor_config& cfg, std::shared_ptr<const account_info> account,
@@ -110,6 +122,12 @@ subscription* shard_actor::subscribe(subscriber* owner, std::string_view subject
 
 subscription* shard_actor::subscribe_private(subscriber* owner, std::string_view subject,
                                              std::string_view queue, std::string_view sid) {
+  if (peers_ && queue.empty() && may_match_gate_request(subject)) peers_->add_api_listener(home().index());
+  return subscribe_gate(owner, subject, queue, sid);
+}
+
+subscription* shard_actor::subscribe_gate(subscriber* owner, std::string_view subject,
+                                          std::string_view queue, std::string_view sid) {
   if (!is_line_word(subject) || !is_line_word(queue)) [[unlikely]] {
     observe::record_refused_line(account_->name, is_line_word(subject) ? line_flaw{"queue", queue}
                                                                        : line_flaw{"subject", subject});
@@ -380,6 +398,10 @@ inline void shard_actor::note_remote_queue(reactor_index target, std::string_vie
 void shard_actor::pass_to(reactor_index target) { note_remote_queue(target, "", 0); }
 
 void shard_actor::forward(const message& m, uint64_t plain_targets, producer* from, bool taken) {
+  // The other gates would decline it. If nobody has taken it, their reactors report that.
+  if (is_gate_request(m.subject) && (taken || queue_target_set_ != 0) && peers_) [[unlikely]]
+    plain_targets &= peers_->api_listeners() | place_bit(m.producer.reactor % links_place_)
+                     | ~(place_bit(links_place_) - 1);
   const uint64_t targets = plain_targets | queue_target_set_;
   const bool wants_untaken = m.wants_untaken && !taken;
   // With several targets none of them knows what became of it at the others.

@@ -84,6 +84,9 @@ public:
   /// Takes private filters too (`private_subject.hpp`). Never for a filter that a client has chosen.
   subscription* subscribe_private(subscriber* owner, std::string_view subject,
                                   std::string_view queue, std::string_view sid);
+  /// Subscribes JetStream's gate, which wants only the requests of its own reactor's publishers.
+  subscription* subscribe_gate(subscriber* owner, std::string_view subject, std::string_view queue,
+                               std::string_view sid);
   void unsubscribe(subscription* sub);
   void unsubscribe_all(std::span<subscription* const> subs);
   /// Routes one message; whether anyone was there to take it. `from` is held back when a link to

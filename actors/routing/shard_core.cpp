@@ -211,11 +211,11 @@ bool shard_core::has_inbox_stand_in(const subject_index& filters, std::string_vi
   return found.result;
 }
 
-/// `shared`: the index of the shared table, at the version that the cache has followed.
+/// `shared`: the table, at the version that the cache has followed. A miss releases it early.
 [[gnu::always_inline]] inline const match_result&
-shard_core::find_or_build(std::string_view subject, uint64_t hash, const subject_index* shared) {
+shard_core::find_or_build(std::string_view subject, uint64_t hash, shared_interest::view* shared) {
   // The table has this shard's filters too, once they are announced.
-  const subject_index& filters = shared != nullptr ? *shared : index_;
+  const subject_index& filters = shared != nullptr ? (*shared)->index : index_;
   const bool is_inbox = subject.starts_with("_INBOX.");
   if ((shared == nullptr || !index_.has_changes())
       && (is_inbox ? has_inbox_stand_in(filters, subject, hash)
@@ -225,6 +225,10 @@ shard_core::find_or_build(std::string_view subject, uint64_t hash, const subject
     hash = index_.hash(subject);
   }
   if (const cached_match* found = cache_.find(subject, hash)) return remember(*found);
+  if (shared != nullptr) {
+    builder_.collect(filters, self_, subject, hash);
+    shared->release();
+  }
   if (!is_awake_) [[unlikely]] {
     if (wake_) wake_();
     is_awake_ = true;
@@ -232,7 +236,7 @@ shard_core::find_or_build(std::string_view subject, uint64_t hash, const subject
   }
   ++misses_;
   cached_match& fresh = cache_.prepare(subject, hash);
-  if (shared != nullptr) builder_.build(index_, *shared, self_, subject, hash, fresh);
+  if (shared != nullptr) builder_.build_collected(index_, self_, subject, hash, fresh);
   else builder_.build(index_, subject, hash, fresh);
   cache_.keep();
   if (cache_.take_recycled()) ++epoch_;
@@ -249,9 +253,9 @@ const match_result& shard_core::match_other(std::string_view subject) {
   if (seen_version_ == version_->load(std::memory_order_acquire) && !subject.starts_with("_INBOX.")
       && !is_one_of_many(subject))
     if (const cached_match* found = cache_.find(subject, hash)) return remember(*found);
-  const shared_interest::view table(*shared_, *reader_);
+  shared_interest::view table(*shared_, *reader_);
   if (table.version() != seen_version_) catch_up(table);
-  return find_or_build(subject, hash, &table->index);
+  return find_or_build(subject, hash, &table);
 }
 
 /// Voids the cached results that the table's changes since the last call concern.

@@ -194,7 +194,7 @@ public:
 private:
   const match_result& match_other(std::string_view subject);
   const match_result& match_shared(std::string_view subject);
-  const match_result& find_or_build(std::string_view subject, uint64_t hash, const subject_index* shared);
+  const match_result& find_or_build(std::string_view subject, uint64_t hash, shared_interest::view* shared);
   const match_result& remember(const cached_match& found);
   void catch_up(const shared_interest::view& with);
   bool has_stand_in(const subject_index& filters, std::string_view subject, uint64_t hash);

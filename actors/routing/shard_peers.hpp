@@ -89,6 +89,11 @@ public:
   /// an announcement, and one that comes later finds this set.
   bool has_seen_streams() const { return has_seen_streams_.load(); }
 
+  /// Records for good that a subscriber on that reactor, other than its gate, may want API
+  /// requests.
+  void add_api_listener(reactor_index r) { api_listeners_.fetch_or(place_bit(r)); }
+  uint64_t api_listeners() const { return api_listeners_.load(); }
+
   /// The service of a reactor, or nullptr. On that reactor only.
   shard_service*& service(reactor_index r) { return services_[r]; }
 
@@ -99,7 +104,7 @@ private:
   std::vector<shard_service*> services_; // by reactor
   std::shared_ptr<shared_interest> shared_;
   std::atomic<uint64_t> present_{0};
-  std::atomic<uint64_t> private_watchers_{0};
+  std::atomic<uint64_t> private_watchers_{0}, api_listeners_{0};
   std::atomic<bool> has_seen_streams_{false};
   std::atomic<bool> has_ended_{false};
 };

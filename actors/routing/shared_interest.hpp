@@ -55,12 +55,14 @@ public:
       while (is_outdated(of.version_.load()));
       table_ = &of.copies_[version_ % 2];
     }
-    ~view() { by_.copy.store(0, std::memory_order_release); }
+    ~view() { release(); }
     view(const view&) = delete;
     view& operator=(const view&) = delete;
 
     const table* operator->() const { return table_; }
     uint64_t version() const { return version_; }
+    /// Lets writers go on. The table must not be read afterwards.
+    void release() { by_.copy.store(0, std::memory_order_release); }
 
   private:
     bool is_outdated(uint64_t now) { return std::exchange(version_, now) != now; }

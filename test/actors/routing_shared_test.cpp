@@ -1,5 +1,6 @@
 // Shards that share their interest, and exist only where an account is used.
 #include <atomic>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
@@ -97,6 +98,85 @@ TEST_CASE("shared interest: a writer waits for a view, and no reader for it", "[
     std::this_thread::yield();
   CHECK(!has_returned);
   CHECK(held->changes == 0);
+}
+
+TEST_CASE("shared interest: no writer waits while a reader builds its result",
+          "[routing][shared]") {
+  const shared_table all;
+  shard_core shard = all.shard(0);
+  all.commit(1, {{"a", "workers", 2}});
+  std::future<void> writer;
+  shard.on_first_match([&] { // between the walk of the table and the result
+    writer = std::async(std::launch::async, [&] {
+      all.commit(1, {{"a", "workers", 0}, {"a", "another", 5}});
+    });
+    CHECK(writer.wait_for(std::chrono::seconds{30}) == std::future_status::ready);
+  });
+  const match_result& found = shard.match("a");
+  REQUIRE(found.queues.size() == 1);
+  CHECK((found.queues[0].name == "workers" && found.queues[0].total_weight == 2));
+  writer.get();
+  CHECK(shard.match("a").queues[0].name == "another");
+}
+
+TEST_CASE("shared interest: a publish is stamped as soon as it finds its stream",
+          "[routing][shared]") {
+  struct stamp_reader final : subscriber {
+    bool deliver(subscription&, const message& m) override {
+      if (m.subject == "a") is_stamped.push_back(shard->stamp().number != 0);
+      return true;
+    }
+    void expired(subscription&) override {}
+    client_id id() const override { return client_id{2}; }
+
+    const shard_actor* shard = nullptr;
+    std::vector<bool> is_stamped;
+  } leader;
+  sixteen_reactors n;
+  n.use_all();
+  leader.shard = &n.shard(3);
+  const std::string group = publish_group(1);
+  const auto join = [&](std::string_view subject) {
+    n.on(3, [&] { n.shard(3).subscribe_private(&leader, subject, group, "1"); });
+    n.turn(3);
+  };
+  std::vector<bool> expected{true};
+  join("a");
+  if (GENERATE(false, true)) { // the sender knows the group without stamps
+    n.publish(5, "a");
+    expected = {false, true};
+  }
+  join(publish_probe_subject(group));
+  n.publish(5, "a"); // before the message about that change
+  n.turn_all();
+  CHECK(leader.is_stamped == expected);
+}
+
+TEST_CASE("gates: a request wakes no other reactor, unless a subscriber there may want it",
+          "[routing][shared]") {
+  troupe::test::taking_subscriber gate;
+  sixteen_reactors n;
+  for (unsigned r = 0; r < 16; ++r)
+    n.on(r, [&] { n.shard(r).subscribe_gate(&gate, "$JS.API.*", {}, "1"); });
+  n.subscribe(6, "$JS.API.CONSUMER.MSG.NEXT.S.C");
+  n.subscribe(6, "$JS.EVENT.>");
+  n.turn_all();
+  const auto woken = [&] {
+    message m;
+    m.subject = "$JS.API.INFO";
+    m.producer.reactor = 5;
+    n.on(5, [&] { n.shard(5).publish(m, nullptr); });
+    n.turn(5);
+    const std::vector<unsigned> all = n.with_work();
+    n.turn_all();
+    return all;
+  };
+  CHECK(woken().empty());
+  CHECK(gate.got.size() == 1);
+  n.subscribe(7, GENERATE(">", "*.API.INFO", "$JS.>", "$JS.*.*", "$JS.API.>", "$JS.API.INFO"));
+  n.turn_all();
+  CHECK(woken() == std::vector<unsigned>{7});
+  CHECK(n.taker.got == subject_list{"$JS.API.INFO"});
 }
 
 TEST_CASE("shared interest: a change voids only its results, unless it is long ago",

@@ -125,7 +125,7 @@ std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_acco
                                   : api_queue_group(front_.identity().domain);
   std::vector<routing::subscription*> made;
   const auto add = [&](std::string_view filter) {
-    if (auto* const sub = in.shard(home_.index()).subscribe(this, filter, queue, in.name()))
+    if (auto* const sub = in.shard(home_.index()).subscribe_gate(this, filter, queue, in.name()))
       made.push_back(sub);
   };
   if (in.is_system()) add(system_gate_filter);
