@@ -202,6 +202,17 @@ TEST_CASE("id index: it grows and shrinks in small, even steps, whatever the has
   CHECK(index.capacity() == 0);
 }
 
+TEST_CASE("id index: a few ids share one table, and all are found after its split") {
+  id_index index;
+  for (std::uint32_t size = 1; size <= 300; ++size) {
+    index.insert(alike_hash(size, 0), size);
+    if (size <= 200) REQUIRE((index.table_count() == 1 && index.capacity() <= 4 * size));
+  }
+  CHECK(index.table_count() == 256);
+  for (std::uint32_t n = 1; n <= 300; ++n)
+    REQUIRE(index.find(alike_hash(n, 0), [n](std::uint32_t value) { return value == n; }) == n);
+}
+
 TEST_CASE("id index: the places of ids in one index say nothing about another") {
   const auto capacities = [] {
     id_index index;

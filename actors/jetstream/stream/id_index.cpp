@@ -28,20 +28,19 @@ void id_index::table::vacate(std::uint32_t hole) {
   --size;
 }
 
-id_index::place id_index::place_of(const storage::id_hash& hash) const {
+std::uint32_t id_index::tag_of(const storage::id_hash& hash) const {
   static_assert(sizeof key_ == crypto_shorthash_KEYBYTES);
   std::array<unsigned char, crypto_shorthash_BYTES> keyed{};
   crypto_shorthash(keyed.data(), reinterpret_cast<const unsigned char*>(hash.data()), hash.size(),
                    key_.data());
-  const auto bits = std::bit_cast<std::uint64_t>(keyed);
-  return {bits % table_count, static_cast<std::uint32_t>(bits >> 32) | 1};
+  return static_cast<std::uint32_t>(std::bit_cast<std::uint64_t>(keyed)) | 1;
 }
 
 /// All tables fill at the same pace. Each has its own series of capacities, or they would all
 /// double within a few publishes.
 void id_index::resize(std::size_t number, std::uint64_t entries) {
-  constexpr std::uint64_t scale = table_count / 4; // a series begins with 4 to 7 slots
-  std::uint64_t scaled = table_count + number;
+  constexpr std::uint64_t scale = max_tables / 4; // a series begins with 4 to 7 slots
+  std::uint64_t scaled = max_tables + number;
   while (scaled / scale < 2 * entries)
     scaled *= 2;
   const auto capacity = static_cast<std::uint32_t>(scaled / scale);
@@ -51,21 +50,36 @@ void id_index::resize(std::size_t number, std::uint64_t entries) {
   capacity_ = capacity_ - old.capacity + capacity;
 }
 
-void id_index::insert(const storage::id_hash& hash, std::uint32_t value) {
-  if (tables_.empty()) {
-    tables_.resize(table_count);
-    randombytes_buf(key_.data(), key_.size());
-  }
-  const auto [number, tag] = place_of(hash);
+void id_index::put(slot entry) {
+  const std::size_t number = number_of(entry.tag);
   table& in = tables_[number];
   if (in.size >= in.capacity / 4 * 3) resize(number, in.size + 1);
-  in.put({tag, value});
+  in.put(entry);
+}
+
+void id_index::split() {
+  id_index parts; // so that a lack of memory leaves this index whole
+  parts.tables_.resize(max_tables);
+  for (const slot& entry : std::span{tables_[0].slots.get(), tables_[0].capacity})
+    if (entry.tag != 0) parts.put(entry);
+  tables_ = std::move(parts.tables_);
+  capacity_ = parts.capacity_;
+}
+
+void id_index::insert(const storage::id_hash& hash, std::uint32_t value) {
+  if (tables_.empty()) {
+    tables_.resize(1);
+    randombytes_buf(key_.data(), key_.size());
+  }
+  if (tables_.size() == 1 && size_ == max_unsplit_size) split();
+  put({tag_of(hash), value});
   ++size_;
 }
 
 void id_index::erase(const storage::id_hash& hash, std::uint32_t value) {
   if (size_ == 0) return;
-  const auto [number, tag] = place_of(hash);
+  const std::uint32_t tag = tag_of(hash);
+  const std::size_t number = number_of(tag);
   table& in = tables_[number];
   if (in.size == 0) return;
   std::uint32_t at = in.home(tag);

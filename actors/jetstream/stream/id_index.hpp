@@ -1,5 +1,6 @@
-// Finds a number by the hash of a message id. The index has 256 tables with linear probing, which
-// grow and shrink one by one, so a call moves at most a 256th of the entries.
+// Finds a number by the hash of a message id. The index has one table with linear probing, and
+// splits it into 256 for many ids. Those grow and shrink one by one, so a call moves at most a
+// 256th of the entries, or the few of the first table.
 //
 // Any client can compute the hash of an id. An entry is therefore placed by a second hash with a
 // secret key, and no choice of ids crowds one table or one run of slots.
@@ -25,8 +26,8 @@ public:
   template <class F>
   std::optional<std::uint32_t> find(const storage::id_hash& hash, F is_match) const {
     if (size_ == 0) return std::nullopt;
-    const auto [number, tag] = place_of(hash);
-    const table& in = tables_[number];
+    const std::uint32_t tag = tag_of(hash);
+    const table& in = tables_[number_of(tag)];
     if (in.size == 0) return std::nullopt;
     for (std::uint32_t at = in.home(tag); in.slots[at].tag != 0; at = in.after(at))
       if (in.slots[at].tag == tag && is_match(in.slots[at].value)) return in.slots[at].value;
@@ -38,9 +39,10 @@ public:
   void erase(const storage::id_hash& hash, std::uint32_t value);
   /// The slots of all tables, used or not.
   std::size_t capacity() const { return capacity_; }
+  std::size_t table_count() const { return tables_.size(); }
 
 private:
-  static constexpr std::size_t table_count = 256;
+  static constexpr std::size_t max_tables = 256, max_unsplit_size = 256;
 
   struct slot {
     std::uint32_t tag = 0; // 0: the slot is free
@@ -58,12 +60,12 @@ private:
     std::unique_ptr<slot[]> slots;
     std::uint32_t capacity = 0, size = 0;
   };
-  struct place {
-    std::size_t table;
-    std::uint32_t tag;
-  };
 
-  place place_of(const storage::id_hash& hash) const;
+  std::uint32_t tag_of(const storage::id_hash& hash) const;
+  /// The low bits of a tag choose its table, and the high ones its slot.
+  std::size_t number_of(std::uint32_t tag) const { return tag >> 1 & (tables_.size() - 1); }
+  void put(slot entry);
+  void split();
   void resize(std::size_t number, std::uint64_t entries);
 
   std::vector<table> tables_; // none while the index is empty
