@@ -62,6 +62,18 @@ TEST_CASE_METHOD(watcher_bench, "watcher: other consumers log each delivery") {
   CHECK(deliver(10, 100ms) == 10);
 }
 
+TEST_CASE_METHOD(watcher_bench, "watcher: an ordered pull consumer sees no gap") {
+  config.deliver_subject.clear();
+  config.max_waiting = 1;
+  set->create("C", config, stream_seq{1});
+  for (uint64_t n = 1; n <= 6; ++n) {
+    if (n == 6) reopen();
+    publish();
+    REQUIRE(pull("1") == numbers{n});
+    CHECK(consumer_seq_of(n) == n);
+  }
+}
+
 TEST_CASE_METHOD(watcher_bench, "watcher: a successor omits nothing, and its client sees a gap") {
   const int count = GENERATE(2, 3, 1025, 1026, 1027);
   watch();

@@ -31,9 +31,11 @@ bool consumer_core::has_most_pending() const {
          && std::cmp_greater_equal(ledger_.pending().size(), config_.max_ack_pending);
 }
 
+// No pull consumer is one, since an ordered `consume()` of nats.js stalls for 30 s at a gap.
 bool consumer_core::is_watcher() const {
   return config_.ack == ack_policy::none && config_.mem_storage && config_.num_replicas == 1
-         && host_.settings.logs_all && !config_.is_durable() && !config_.direct;
+         && config_.is_push() && host_.settings.logs_all && !config_.is_durable()
+         && !config_.direct;
 }
 
 void consumer_core::save_position() {

@@ -46,6 +46,9 @@ class Failover(unittest.TestCase):
                 wait_until(lambda reader=reader: set(client.said(reader)) >= set(written), reader, RECOVERY)
             self.assertEqual(set(client.said(reader)), set(written), f"{client.library} {reader}")
         self.assertEqual(client.said("ordered"), written, client.library)
+        attempts = iter(client.said("put"))  # each `in` takes them up to the one that it finds
+        for place, seen in enumerate(watched := client.said("watch")):
+            self.assertIn(seen, attempts, f"the watcher of {client.library} repeats or reorders: {watched[max(place - 3, 0):place + 3]}")
 
     def across(self, fault: str, replicas: int = 3, clients_at: str = "n1") -> None:
         """As many nodes fail as may, the leader n2 first."""
