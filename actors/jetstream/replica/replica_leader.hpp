@@ -66,6 +66,11 @@ public:
   bool has_unstaged_update() const { return s_.setup.place.version > version_; }
   /// Returns whether it has postponed an update, and a follower that is ready should take over.
   bool wants_successor() const { return s_.turns.home().now() >= wants_successor_at_; }
+  /// Returns until when its followers may be reopening. They stop to confirm entries if too many
+  /// wait for that.
+  nanos awaits_followers_until() const {
+    return reopens_at_ == nanos::max() ? nanos{} : reopens_at_;
+  }
   /// Returns whether it has to drain and reopen its files, even without a successor.
   bool must_reopen() const {
     return s_.core.awaits_resident_store() || s_.turns.home().now() >= reopens_at_;

@@ -101,7 +101,6 @@ void stream_replica::on_failure(bool lacks_space) {
 bool stream_replica::give_up_files() {
   // The leader drains first; see `consider_handover`.
   if (leader_ && leader_->still_leads() && s_.core.awaits_resident_store()) return false;
-  is_reopening_for_update_ = s_.core.awaits_resident_store();
   begin_recall();
   drop_files();
   return true;
@@ -130,6 +129,7 @@ void stream_replica::check_files() {
 void stream_replica::drop_files() {
   if (!files_) return;
   end_leadership();
+  is_reopening_for_update_ |= s_.core.awaits_resident_store();
   s_.service.take_gets_as_follower(nullptr);
   has_been_current_ = false;
   sender_.drop_answers();
@@ -448,7 +448,7 @@ void stream_replica::check_leader() {
   nanos transfer_since = sender_.held_since();
   if (transfer_since != nanos::max() && !may_need_receiver(member_)) transfer_since = nanos::max();
   const nanos give_up_at =
-      std::min(later(stalled, longest_stall),
+      std::min(std::max(later(stalled, longest_stall), leader_->awaits_followers_until()),
                later(std::max(stalled, std::min(transfer_since, patches_.held_since())),
                      longest_stall_of_transfer));
   if (now() < give_up_at) return s_.alarm.not_after(std::min(give_up_at, handover_.drained_by()));
@@ -469,7 +469,7 @@ void stream_replica::end_leadership() {
   handover_.end();
   const bool has_update = leader_ && leader_->has_unstaged_update();
   leader_.reset();
-  if (has_update) on_change();
+  if (has_update && !is_finishing_) on_change();
 }
 
 void stream_replica::stop_leading() {

@@ -92,7 +92,8 @@ void single_role::begin_turn() {
       && is_lazy_stream(s_.core.config()))
     commits_->sync();
   if (s_.life.is_sound()) return;
-  if (!s_.core.is_on_hold()) s_.service.refuse_requests();
+  if (s_.core.is_on_hold()) s_.service.inlet().seal(); // senders wait while probes are answered
+  else s_.service.refuse_requests();
   send_answers(commits_->give_up());
 }
 
@@ -136,6 +137,10 @@ void single_role::send_answers(const held_answers& answers) {
 
 void single_role::finish(bool is_deleted) {
   s_.service.end_requests(is_deleted);
+  s_.service.refuse_waiting(
+      make_api_error(is_deleted ? api_errc::stream_not_found : api_errc::cluster_not_avail));
+  s_.service.inlet().seal();
+  if (!s_.life.is_sound()) send_answers(commits_->give_up());
   s_.service.close();
   if (s_.life.is_sound()) s_.service.save_progress();
 }

@@ -129,7 +129,8 @@ void stream_actor::change(const change_stream& what) {
 
 void stream_actor::bequeath(stream_legacy& out) {
   consumer_set* consumers = service_.consumers();
-  if (consumers == nullptr || !life_.is_sound()) return;
+  const bool is_flushed = core_->awaits_resident_store() && core_->is_on_hold();
+  if (consumers == nullptr || !(life_.is_sound() || is_flushed)) return;
   // The files have the hashes, unless they lack room. Release 0.1.0 needs the texts.
   if (is_in_memory() || is_own_disk_full() || id_form_of(*setup_.tools) == id_form::text)
     out.ids = ids_of_successor_ = std::make_shared<carried_ids>();

@@ -71,6 +71,14 @@ void stream_intake::give_back_waiting(const std::function<void(const published_m
   backlog_bytes_ = left_from_hold_ = 0;
 }
 
+std::size_t stream_intake::refuse_waiting(const api_error& why, held_answers& out) {
+  const std::list<waiting_message> all = std::exchange(backlog_, {});
+  backlog_bytes_ = left_from_hold_ = 0;
+  for (const waiting_message& m : all)
+    refuse(m.view(), why, out);
+  return all.size();
+}
+
 std::int64_t stream_intake::next_due() const {
   if (!backlog_.empty()) return 0;
   return std::min({std::max(core_.next_due(), core_.clock().wall(core_paused_until_)),

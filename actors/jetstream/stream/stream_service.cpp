@@ -472,6 +472,12 @@ api_error stream_service::failure() const {
                              : make_api_error(api_errc::stream_store_failed, "the disk failed");
 }
 
+void stream_service::refuse_waiting(const api_error& why) {
+  if (!intake_ || !intake_->has_backlog()) return;
+  log::warn("{} refuses {} messages that were waiting: {}", label_of(setup_),
+            intake_->refuse_waiting(why, commits_->after_messages()), why.description);
+}
+
 void stream_service::on_failure() {
   close_tenant();
   supervisor_.stop_all();

@@ -145,7 +145,10 @@ public:
 
   api_error failure() const;
   void on_failure();
+  /// Refuses the publishes that wait for a read or for the end of a hold, and logs that.
+  void refuse_waiting(const api_error& why);
   void refuse_requests() {
+    refuse_waiting(failure());
     inlet_.seal();
     requests_.refuse_all(failure());
     held_.release();

@@ -25,8 +25,11 @@ constexpr release_info release_without_stamps{"0.1.0", first_level, {}};
 
 class end_of_paging_run {
 public:
-  end_of_paging_run(caf::actor_system& system, uint64_t seed, unsigned replicas, bool is_logged)
-      : shape_{.nodes = replicas, .jetstream_nodes = replicas, .replicas = replicas},
+  end_of_paging_run(caf::actor_system& system, uint64_t seed, unsigned nodes, bool is_logged,
+                    unsigned replicas = 0)
+      : shape_{.nodes = nodes,
+               .jetstream_nodes = nodes,
+               .replicas = replicas > 0 ? replicas : nodes},
         world_(system, seed, 2) {
     world_.is_logged = is_logged;
     world_.on_log = [this](size_t node, config::log_level, std::string_view text) {
@@ -39,7 +42,7 @@ public:
     add_jetstream_servers(world_, shape_);
     for (size_t node = 0; node < shape_.nodes; ++node) {
       world_.hosts[node].sizes.withholds_page = [this] { return world_.below(8) == 0; };
-      if (replicas > 1 && seed % 2 == 0) world_.hosts[node].release = &release_without_stamps;
+      if (nodes > 1 && seed % 2 == 0) world_.hosts[node].release = &release_without_stamps;
       world_.start(node);
     }
     publisher_.connection.stick_to(0);
@@ -110,8 +113,42 @@ public:
     return end();
   }
 
+  /// The publisher's own server repeats its message, and gives up unless the stream answers probes.
+  std::string run_with_long_hold(nanos& took) {
+    const size_t node = begin_reopening(30s);
+    const nanos began = world_.time;
+    publisher_.connection.stick_to((node + 1) % shape_.nodes);
+    publisher_.connection.start([this] {
+      const nanos patient_until = world_.time + 39s; // a few delays are eight times as long
+      if (!publisher_.publish(stream_, "log.a", 1) && world_.time < patient_until)
+        world_.fail("the publish has failed");
+    });
+    await([this] { return !publisher_.connection.is_busy(); }, "the PubAck");
+    took = world_.time - began;
+    return end();
+  }
+
+  std::string run_with_deletion_during_hold() {
+    begin_reopening(4s);
+    publisher_.connection.start([this] {
+      publisher_.connection.send("log.a", "x");
+      const auto answer = publisher_.connection.receive();
+      if (!answer || answer->body.find("stream not found") == std::string::npos)
+        world_.fail("the publish is not refused");
+    });
+    operate([this] {
+      operator_.connection.sleep(30ms);
+      operator_.connection.send("$JS.API.STREAM.DELETE.log", "");
+      return operator_.connection.receive().has_value();
+    });
+    await([this] { return !publisher_.connection.is_busy(); }, "the refusal");
+    return end();
+  }
+
 private:
-  std::string replicas_text() const { return fmt::format(R"(,"num_replicas":{})", shape_.nodes); }
+  std::string replicas_text() const {
+    return fmt::format(R"(,"num_replicas":{})", shape_.replicas);
+  }
 
   std::string update_text() const { return replicas_text() + R"(,"allow_rollup_hdrs":true)"; }
   bool end_paging() { return operator_.update_stream(stream_.name, update_text()); }
@@ -122,9 +159,19 @@ private:
     return info && info->body.find(R"("allow_rollup_hdrs":true)") != std::string::npos;
   }
 
-  void delay_next_job(size_t node) {
+  /// Returns the node of the only replica, which is reopening for about so long.
+  size_t begin_reopening(nanos duration) {
+    size_t at = 0;
+    on_reopening_ = [&](size_t node) { delay_next_job(at = node, duration); };
+    operate([this] { return end_paging(); });
+    await([this] { return reopenings_ > 0; }, "the reopening");
+    on_reopening_ = [](size_t) {};
+    return at;
+  }
+
+  void delay_next_job(size_t node, nanos longest = 1s) {
     simulated_host& host = world_.hosts[node];
-    host.disk_delay = 1s;
+    host.disk_delay = longest;
     world_.after(1ns, [&host] { host.disk_delay = simulated_host::usual_disk_delay; });
   }
 
@@ -198,6 +245,22 @@ TEST_CASE("simulated JetStream: no request overtakes the publishes that the end 
           "[jetstream][paging]") {
   actor_fixture actors;
   CHECK(end_of_paging_run(actors.sys, 1, 1, false).run_with_request_behind_publishes() == "");
+}
+
+TEST_CASE("simulated JetStream: a publish from another node outlasts a long end of paging",
+          "[jetstream][paging]") {
+  actor_fixture actors;
+  nanos took{};
+  for (uint64_t seed = 1; took < 20s || took > 35s; seed += 2) {
+    REQUIRE(seed < 60);
+    REQUIRE(end_of_paging_run(actors.sys, seed, 3, false, 1).run_with_long_hold(took) == "");
+  }
+}
+
+TEST_CASE("simulated JetStream: a deletion refuses the publishes that the end of paging delays",
+          "[jetstream][paging]") {
+  actor_fixture actors;
+  CHECK(end_of_paging_run(actors.sys, 1, 1, false).run_with_deletion_during_hold() == "");
 }
 
 } // namespace troupe::test
