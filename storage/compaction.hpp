@@ -50,8 +50,9 @@ bool needs_index(const segment& in, bool pages);
 std::shared_ptr<compaction> plan_summaries(const stream_files& files, const message_index& index,
                                            bool pages);
 /// Plans the list of the group that has none, or else of the one with the most removals since its
-/// list was made. Null if there is none such. A group whose list would pass `max_bytes` gets none.
-/// Only while no job replaces files: the lists that were installed before are used from now on.
+/// list was made, if those are a thousandth of its messages. Null if there is none such. A group
+/// whose list would pass `max_bytes` gets none. Only while no job replaces files: the lists that
+/// were installed before are used from now on.
 std::shared_ptr<compaction> plan_group_list(const std::shared_ptr<const stream_files>& files,
                                             const message_index& index, size_t max_bytes);
 

@@ -128,7 +128,8 @@ std::shared_ptr<compaction> plan_group_list(const std::shared_ptr<const stream_f
     });
     if (members.empty() || is_at_front || !is_readable) continue;
     const uint64_t removed = lacks_list ? UINT64_MAX : list->is_usable() ? list->removed(index) : 0;
-    if (removed <= most_removed) continue;
+    // A few removals are not worth a new list: they only make counts read the members.
+    if (removed <= most_removed || (!lacks_list && removed < list->whole.messages / 1024)) continue;
     most_removed = removed;
     neediest = members;
   }

@@ -186,6 +186,8 @@ TEST_CASE("upkeep: the group lists of all streams take a tenth of the time, and 
   b.upkeep.emplace(*b.store, storage::medium::disk, b.usage, b.node, b.now);
 
   const auto first = b.upkeep->plan(b.now);
+  CHECK_FALSE(stream_upkeep(*b.store, storage::medium::disk, b.usage, b.node, b.now).plan(b.now));
+  CHECK(b.node.compacting == 0); // no publisher waits for a list
   b.now += 2s;
   b.upkeep->on_compacted(*first, first->run(), b.now);
   b.turn();
@@ -194,6 +196,4 @@ TEST_CASE("upkeep: the group lists of all streams take a tenth of the time, and 
   CHECK_FALSE(b.files.open(b.store->files().group_path(3)));
   b.pass(1s);
   CHECK(b.files.open(b.store->files().group_path(3)));
-  // Two streams that began together pay one after the other.
-  CHECK(next_grouping(next_grouping(0s, 5s, 6s), 5s, 7s) == 35s);
 }

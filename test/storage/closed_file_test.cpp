@@ -75,9 +75,13 @@ TEST_CASE_METHOD(closed_files, "closed files: a sync fails if their writes are g
   if (!how) CHECK(how.error().context == path + " has lost writes that were not synced yet");
 }
 
-TEST_CASE_METHOD(closed_files, "closed files: only unsynced writes are read back") {
+TEST_CASE_METHOD(closed_files,
+                 "closed files: only writes that were unsynced at the close are read back") {
   REQUIRE(commit(stream_store::durability::now));
+  const bool stays_open = GENERATE(false, true);
+  if (stays_open) files.set_descriptors(ample_descriptors);
   store->append("a", "", "third", 1);
+  if (stays_open) REQUIRE(commit(stream_store::durability::later));
   const uint64_t reads = files.reads;
   REQUIRE(commit(stream_store::durability::now));
   CHECK(files.reads == reads);

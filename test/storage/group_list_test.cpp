@@ -137,6 +137,17 @@ TEST_CASE_METHOD(grouped_store,
   CHECK((build_lists() == 0 && reported.empty()));
 }
 
+TEST_CASE("group lists: only a thousandth of its messages is worth a rebuild") {
+  grouped_store s{32}; // of about 3,200 messages
+  REQUIRE(s.store->remove(stream_seq{100}));
+  s.keep_up();
+  CHECK(s.build_lists() == 0);
+  for (const uint64_t more : {101U, 102U, 103U})
+    REQUIRE(s.store->remove(stream_seq{more}));
+  s.keep_up();
+  CHECK(s.build_lists() == 1);
+}
+
 TEST_CASE_METHOD(grouped_store, "group lists: a count stays exact if a removal comes at any step") {
   const subject_filters all{{"k.*"}};
   uint64_t expected = count("k.*", 2);

@@ -1,5 +1,6 @@
 """The log and the files of a cluster node: damage shows, erasures arrive, and the highest sequences replicate."""
 
+import contextlib
 import pathlib
 import re
 import unittest
@@ -126,14 +127,33 @@ class NodeLog(ReplicaCase):
         def is_closed() -> bool:
             return all(one.resolve() != segment.resolve() for one in pathlib.Path(f"/proc/{self.late.server.pid}/fd").iterdir())
 
-        wait_until(is_closed, "a rest")
-        self.a.store("s.a", "not synced")
-        wait_until(lambda: b"not synced" in segment.read_bytes() and is_closed(), "the write, and a rest")
-        segment.write_bytes(segment.read_bytes().replace(b"not synced", bytes(10)))  # as a failed write-back would
-        self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": 2})["success"])  # it brings the sync
-        wait_until(lambda: "has lost writes that were not synced" in self.late.server.log(), "the finding")
-        wait_until(lambda: b"not synced" in content(self.late, "streams/*/*.seg"), "the message")
-        self.assertEqual(self.lead(self.late).bodies(), {1: b"one", 3: b"three", 4: b"not synced"})
+        def overwrite(at: int, text: bytes) -> None:
+            with segment.open("r+b") as out:
+                out.seek(at)
+                out.write(text)
+
+        def is_found(text: bytes, spare: int) -> bool:
+            wait_until(lambda: text in segment.read_bytes() and is_closed(), "the write, and a rest")
+            at = segment.read_bytes().index(text)
+            overwrite(at, bytes(len(text)))  # as a failed write-back would
+            self.assertTrue(self.a.api("STREAM.MSG.DELETE.S", {"seq": spare})["success"])  # it brings the sync
+            with contextlib.suppress(AssertionError):
+                return wait_until(lambda: "has lost writes that were not synced" in self.late.server.log(), "the finding")
+            overwrite(at, text)
+            return False
+
+        spare = 2
+        for attempt in range(3):  # a voter that is late makes the replica sync first
+            wait_until(is_closed, "a rest")
+            text = b"not synced %d" % attempt
+            last = self.a.store("s.a", text)
+            if is_found(text, spare):
+                break
+            spare = last
+        else:
+            self.fail("the lost write is not noticed")
+        wait_until(lambda: text in content(self.late, "streams/*/*.seg"), "the message")
+        self.assertEqual(self.lead(self.late).bodies(), {1: b"one", 3: b"three", last: text})
 
     def test_sequences_go_on_beyond_63_bits(self) -> None:
         self.assertTrue(self.a.api("STREAM.PURGE.S", {"seq": 2**63 - 1})["success"])

@@ -58,8 +58,9 @@ std::shared_ptr<storage::compaction> stream_upkeep::plan(nanos now) {
   core_.plan_again_at(nanos::max());
   const bool can_plan = store_.can_plan_compaction();
   auto work = can_plan ? store_.plan_compaction() : nullptr;
-  if (!work) work = plan_group_list(now);
-  if (work) core_.on_compaction_begun();
+  if (!work && store_.is_paged()) work = plan_group_list(now);
+  if (grouping_since_) core_.on_group_list_begun();
+  else if (work) core_.on_compaction_begun();
   else if (can_plan) core_.on_nothing_to_compact(now);
   else core_.on_plan_put_off(now);
   compacting_.set(core_.is_compacting() ? 1 : 0);
@@ -67,10 +68,18 @@ std::shared_ptr<storage::compaction> stream_upkeep::plan(nanos now) {
 }
 
 std::shared_ptr<storage::compaction> stream_upkeep::plan_group_list(nanos now) {
+  constexpr std::chrono::seconds look_every{1}, longest_turn{60}; // its stream may end meanwhile
+  if (now < group_look_at_) {
+    core_.plan_again_at(group_look_at_);
+    return nullptr;
+  }
+  group_look_at_ = now + look_every;
   auto work = store_.plan_group_list();
   if (!work) return nullptr;
-  if (const nanos due{node_.grouping_due.load()}; now < due) {
-    core_.plan_again_at(due);
+  if (std::int64_t due = node_.grouping_due;
+      now.count() < due
+      || !node_.grouping_due.compare_exchange_strong(due, (now + longest_turn).count())) {
+    core_.plan_again_at(group_look_at_);
     return nullptr;
   }
   grouping_since_ = now;
@@ -81,9 +90,7 @@ void stream_upkeep::on_compacted(const storage::compaction& done, const result<v
                                  nanos now) {
   store_.compacted(done);
   if (const auto began = std::exchange(grouping_since_, std::nullopt))
-    for (std::int64_t due = node_.grouping_due; !node_.grouping_due.compare_exchange_weak(
-             due, next_grouping(nanos{due}, *began, now).count());) {
-    }
+    node_.grouping_due = (now + 9 * (now - *began)).count();
   core_.on_compacted(how, now);
   compacting_.set(core_.is_compacting() ? 1 : 0);
 }

@@ -34,7 +34,8 @@ public:
   nanos next_due() const { return core_.next_due(); }
 
 private:
-  /// Returns null also if it has to wait for the node's share of time.
+  /// The lists of a node are written one at a time, in a tenth of the time. Returns null also
+  /// while it waits for its turn.
   std::shared_ptr<storage::compaction> plan_group_list(nanos now);
 
   storage::stream_store& store_;
@@ -45,6 +46,7 @@ private:
   std::optional<space_meter::part> owed_; // to the volume
   storage::store_state seen_;
   std::optional<nanos> grouping_since_; // of the compaction under way, if it writes a group list
+  nanos group_look_at_ = nanos::min();  // a look visits all paged segments
 };
 
 } // namespace troupe::jetstream

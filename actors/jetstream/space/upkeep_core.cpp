@@ -34,11 +34,6 @@ std::int64_t room_by_volume(std::int64_t volume_room, std::int64_t headroom) {
   return volume_room - std::min(headroom / 4, on_disk.reserve / 4) - on_disk.reserve / 2;
 }
 
-std::chrono::nanoseconds next_grouping(std::chrono::nanoseconds due, std::chrono::nanoseconds began,
-                                       std::chrono::nanoseconds now) {
-  return std::max(due, began) + 10 * (now - began);
-}
-
 upkeep_core::upkeep_core(storage::medium kind, nanos now)
     : kind_(kind), quiet_at_(now + quiet_after) {}
 
@@ -115,6 +110,11 @@ void upkeep_core::on_nothing_to_compact(nanos now) {
 }
 
 void upkeep_core::on_compaction_begun() { is_compacting_ = is_running_ = true; }
+
+void upkeep_core::on_group_list_begun() {
+  is_compacting_ = false;
+  is_running_ = true;
+}
 
 void upkeep_core::on_compacted(const result<void>& how, nanos now) {
   // The job that puts the copy in place asks for the next plan.

@@ -28,11 +28,6 @@ struct node_space {
 /// A `node_space::room` at which compaction gets eager before the volume refuses messages.
 std::int64_t room_by_volume(std::int64_t volume_room, std::int64_t headroom);
 
-/// Returns when the node's next group list may begin, after one has taken from `began` until `now`.
-/// So the lists of all streams take a tenth of one thread's time at most.
-std::chrono::nanoseconds next_grouping(std::chrono::nanoseconds due, std::chrono::nanoseconds began,
-                                       std::chrono::nanoseconds now);
-
 class upkeep_core {
 public:
   using nanos = std::chrono::nanoseconds;
@@ -59,6 +54,8 @@ public:
   void on_plan_put_off(nanos now);
   void on_nothing_to_compact(nanos now);
   void on_compaction_begun();
+  /// Such a compaction frees no space, so no publisher waits for it.
+  void on_group_list_begun();
   /// Has plans() ask again at this time without a further write. The last call counts.
   void plan_again_at(nanos when) { plan_again_at_ = when; }
   void on_compacted(const result<void>& how, nanos now);

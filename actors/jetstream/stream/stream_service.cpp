@@ -474,8 +474,11 @@ api_error stream_service::failure() const {
 
 void stream_service::refuse_waiting(const api_error& why) {
   if (!intake_ || !intake_->has_backlog()) return;
-  log::warn("{} refuses {} messages that were waiting: {}", label_of(setup_),
-            intake_->refuse_waiting(why, commits_->after_messages()), why.description);
+  if (const std::size_t count =
+          intake_->refuse_waiting(why, exported_ != nullptr, commits_->after_messages()))
+    log::warn("{} refuses {} messages that were waiting: {}", label_of(setup_), count,
+              why.description);
+  inlet_.seal();
 }
 
 void stream_service::on_failure() {

@@ -128,6 +128,20 @@ public:
     return end();
   }
 
+  std::string run_with_scale_up_during_hold() {
+    publisher_.connection.stick_to((begin_reopening(4s) + 1) % shape_.nodes);
+    publisher_.connection.start([this] {
+      if (!publisher_.publish(stream_, "log.a", 1)) world_.fail("the publish has failed");
+    });
+    operate([this] {
+      operator_.connection.sleep(30ms);
+      operator_.update_stream(stream_.name, R"(,"num_replicas":3,"allow_rollup_hdrs":true)");
+      return true; // the answer may time out
+    });
+    await([this] { return !publisher_.connection.is_busy(); }, "the PubAck");
+    return end();
+  }
+
   std::string run_with_deletion_during_hold() {
     begin_reopening(4s);
     publisher_.connection.start([this] {
@@ -255,6 +269,13 @@ TEST_CASE("simulated JetStream: a publish from another node outlasts a long end 
     REQUIRE(seed < 60);
     REQUIRE(end_of_paging_run(actors.sys, seed, 3, false, 1).run_with_long_hold(took) == "");
   }
+}
+
+TEST_CASE("simulated JetStream: a scale-up takes the publishes that the end of paging delays",
+          "[jetstream][paging]") {
+  actor_fixture actors;
+  for (const uint64_t seed : {1U, 3U, 5U})
+    CHECK(end_of_paging_run(actors.sys, seed, 3, false, 1).run_with_scale_up_during_hold() == "");
 }
 
 TEST_CASE("simulated JetStream: a deletion refuses the publishes that the end of paging delays",
