@@ -29,6 +29,7 @@ size_t find_message(std::span<const summary_message> all, uint64_t distance) {
   if (all.empty() || distance > all.back().distance) return all.size();
   // Each gap before the message puts it one place earlier.
   const uint64_t gaps = uint64_t{all.back().distance} + 1 - all.size();
+  if (gaps == 0) return distance;
   const size_t first = distance - std::min(distance, gaps);
   const auto near = all.subspan(first, std::min<uint64_t>(distance + 1, all.size()) - first);
   const auto at = std::ranges::lower_bound(near, distance, {}, &summary_message::distance);

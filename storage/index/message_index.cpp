@@ -463,8 +463,19 @@ void message_index::page_next(std::shared_ptr<const index_file> pages) {
 
 void message_index::unchain_entry(entry& e, size_t at_most) const {
   for (; e.messages > 0 && e.first < resident_from_ && at_most > 0; --at_most) {
+    if (e.paged == 0) e.paged_first = e.first;
+    // Each message is unchained, so the links within one segment must not search for it.
+    const segment_index& slots = (*segment_from(e.first))->index;
+    for (size_t slot = slots.find(e.first);
+         slot != segment_index::none && e.messages > 1 && at_most > 1; --at_most, ++steps) {
+      slot = slots.find(slots.next_of_subject(slot));
+      if (slot == segment_index::none || !slots.live(slot)) break;
+      e.first = slots.sequence(slot);
+      --e.messages;
+      ++e.paged;
+    }
     const stream_seq moved = e.first;
-    if (e.paged++ == 0) e.paged_first = moved;
+    ++e.paged;
     drop_first(e);
     if (e.messages == 0) e.last = moved;
   }

@@ -242,6 +242,7 @@ std::optional<segment_summary> decode_summary(std::string bytes, const segment_f
 
 std::string encode_messages(std::span<const summary_message> messages) {
   std::string out;
+  out.reserve(8 * messages.size());
   uint32_t next = 0, end = 0;
   for (const summary_message& m : messages) {
     for (const uint32_t field : {m.distance - next, m.offset - end, m.size, m.lead})

@@ -310,7 +310,9 @@ stream_seq stream_core::store_message(const incoming_message& m, std::int64_t no
   // A larger surplus comes from a lowered limit and is left to trim().
   if (config_.max_msgs_per_subject > 0)
     trim_subject(m.subject, limit_of(config_.max_msgs_per_subject), 1);
-  if (discards_old() && !exceeds_totals_) trim_totals();
+  if (discards_old() && !exceeds_totals_)
+    if (const auto all = store_->totals(); is_beyond_limits(config_, all.messages, all.bytes))
+      trim_totals();
   return stored.sequence;
 }
 
