@@ -512,7 +512,9 @@ std::shared_ptr<compaction> stream_store::plan_compaction() {
 std::shared_ptr<compaction> stream_store::plan_group_list() {
   if (writer_->is_replacing() || !pages() || rule_.is_disk_full) return nullptr;
   adopt_new_pages();
-  return storage::plan_group_list(files_, index_, options_.segment_bytes);
+  auto work = storage::plan_group_list(files_, index_, options_.segment_bytes);
+  // It would put off the copies that a lack of space needs.
+  return rule_.parts > space_rule{}.parts ? nullptr : work;
 }
 
 void stream_store::compacted(const compaction& done) {

@@ -1,5 +1,6 @@
 #include "actors/jetstream/space/stream_upkeep.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::jetstream {
@@ -88,9 +89,10 @@ std::shared_ptr<storage::compaction> stream_upkeep::plan_group_list(nanos now) {
 
 void stream_upkeep::on_compacted(const storage::compaction& done, const result<void>& how,
                                  nanos now) {
+  constexpr std::chrono::seconds longest_list{5}; // more is a wait behind other compactions
   store_.compacted(done);
   if (const auto began = std::exchange(grouping_since_, std::nullopt))
-    node_.grouping_due = (now + 9 * (now - *began)).count();
+    node_.grouping_due = (now + 9 * std::min<nanos>(now - *began, longest_list)).count();
   core_.on_compacted(how, now);
   compacting_.set(core_.is_compacting() ? 1 : 0);
 }

@@ -131,7 +131,10 @@ public:
   std::string run_with_scale_up_during_hold() {
     publisher_.connection.stick_to((begin_reopening(4s) + 1) % shape_.nodes);
     publisher_.connection.start([this] {
-      if (!publisher_.publish(stream_, "log.a", 1)) world_.fail("the publish has failed");
+      publisher_.connection.send("log.a", "x");
+      const auto ack = publisher_.connection.receive();
+      if (!ack || ack->body.find(R"("seq":1)") == std::string::npos)
+        world_.fail("the publish has failed");
     });
     operate([this] {
       operator_.connection.sleep(30ms);
@@ -139,6 +142,13 @@ public:
       return true; // the answer may time out
     });
     await([this] { return !publisher_.connection.is_busy(); }, "the PubAck");
+    world_.run_until(world_.time + 10s);
+    operate([this] {
+      operator_.connection.send("$JS.API.STREAM.INFO.log", "");
+      const auto info = operator_.connection.receive();
+      return info && info->body.find(R"("num_replicas":3)") != std::string::npos
+             && info->body.find(R"("last_seq":1,)") != std::string::npos;
+    });
     return end();
   }
 
