@@ -70,9 +70,12 @@ struct stored_case {
   void journaled() {
     const std::string head(64, 'h'), whole = head + "+" + std::string{input.substr(0, 1000)};
     journal shared{files, "r"};
-    shared_file targets[] = {{"r/a", {}, {}, whole.size(), 64, 0},
-                             {"r/b", {}, {}, whole.size(), 64, 0}};
+    shared_file targets[2];
+    targets[0].path = "r/a";
+    targets[1].path = "r/b";
     for (shared_file& target : targets) {
+      target.end = whole.size();
+      target.durable = 64;
       require(replace_file(files, target.path, whole));
       shared.offer(target);
     }

@@ -24,7 +24,9 @@ public:
     };
     add_jetstream_servers(world, shape_);
     for (size_t node = 0; node < shape_.nodes; ++node) {
-      world.hosts[node].sizes = {.spare_step_bytes = 4096, .log_part_bytes = 64 << 10};
+      world.hosts[node].sizes = {};
+      world.hosts[node].sizes.spare_step_bytes = 4096;
+      world.hosts[node].sizes.log_part_bytes = 64 << 10;
       world.hosts[node].sizes.deferral.delay_per_writer = 1s;
       world.start(node);
     }
