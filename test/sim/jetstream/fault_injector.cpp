@@ -382,7 +382,7 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
   return (filled_.contains(node) && (says("no space") || says("disk is full")))
          || (damaged_.contains(node)
              && (says("/quarantine/") || says("differs from its group")
-                 || says("file of the catalog")));
+                 || says("file of the catalog") || says("has lost writes that were not synced")));
 }
 
 /// One node misses some writes. Then a second one forgets them, while a third is cut off.

@@ -368,7 +368,13 @@ TEST_CASE("simulated JetStream: a seed fails if the only disk is replaced", "[je
       world.start(0);
     });
   };
-  const std::string violation = first_violation({.sabotage = replace_disk});
+  actor_fixture actors;
+  std::string violation;
+  // If no client calls the API meanwhile, only the last write shows the loss.
+  for (uint64_t seed = 1; violation.empty() || violation.starts_with("without faults"); ++seed) {
+    REQUIRE(seed <= 50);
+    violation = run_jetstream_scenario(actors.sys, seed, {.sabotage = replace_disk}).fault;
+  }
   INFO(violation);
   // A client or the look at the nodes may notice it first.
   CHECK((violation.starts_with("a stream or consumer was lost")
