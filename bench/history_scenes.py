@@ -37,8 +37,9 @@ def history(subjects: int, size: int) -> Callable[[Stage, float], Rows]:
             consumer = from_sequence(f"c{pending}", "e.1.*", last - pending + 1)
             yield Row(f"a new consumer of a quarter of the subjects, {name}", stage.cost("consumer", name="S", consumer=consumer, count=pending // 4).cpu, "ms")
         cached = min(count, 20_000_000)
-        for segment in sorted(pathlib.Path(stage.folder).rglob("*.seg"), key=lambda one: int(one.stem))[: cached * (size + 50) // (32 << 20) + 1]:
-            segment.read_bytes()
+        segments = sorted(pathlib.Path(stage.folder).rglob("*.seg"), key=lambda one: int(one.stem))
+        for one in (*segments[: cached * (size + 50) // (32 << 20) + 1], *pathlib.Path(stage.folder).rglob("*.idx")):
+            one.read_bytes()
         gets = more // 50
         yield Row(f"a get of any of the first {cached:,}, from cached files", stage.cost("get", name="S", sequence=cached, count=gets).cpu / gets, "µs")
         stage.do("consumer", name="S", consumer={"durable_name": "all", "ack_policy": "none"}, count=count)
