@@ -342,7 +342,7 @@ void slot_reader::position::pass(uint64_t count) {
   const std::string_view bytes = fields.rest();
   uint64_t end = uint64_t{slot.offset} + slot.size, left = count;
   size_t at = 0;
-  // Only numbers of two bytes, which records below 4 KiB have: byte_reader takes thrice the time.
+  // Records below 4 KiB have slots of two bytes. Decoding those here is faster than byte_reader.
   for (; left > 0 && at + 2 <= bytes.size(); --left, at += 2) {
     const uint64_t two = format::get<uint16_t>(&bytes[at]);
     if ((two & 0x8081) != 0x80 || two < 0x100) break;

@@ -464,7 +464,7 @@ void message_index::page_next(std::shared_ptr<const index_file> pages) {
 void message_index::unchain_entry(entry& e, size_t at_most) const {
   for (; e.messages > 0 && e.first < resident_from_ && at_most > 0; --at_most) {
     if (e.paged == 0) e.paged_first = e.first;
-    // Each message is unchained, so the links within one segment must not search for it.
+    // This runs for each message of a stream, so it looks up each segment only once.
     const segment_index& slots = (*segment_from(e.first))->index;
     for (size_t slot = slots.find(e.first);
          slot != segment_index::none && e.messages > 1 && at_most > 1; --at_most, ++steps) {

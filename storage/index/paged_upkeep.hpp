@@ -41,14 +41,14 @@ public:
 
   /// Prepares message_index::remove() for a message that is there. Returns nothing at a miss.
   std::optional<removal_facts> prepare(stream_seq sequence, std::string_view subject);
-  /// Prepares message_index::remove_before(). O(messages of one segment), as that is itself.
+  /// Prepares message_index::remove_before(). O(messages of one segment).
   std::optional<segment_rest> prepare_front(stream_seq sequence);
   /// Prepares the erasure of a removed paged message. `in` is null if no file has it any more.
   std::optional<record_spot> removed_record(stream_seq sequence);
   /// Calls `change`, in which those three do not miss for these removals. Returns false at a miss.
   bool with_pages_for(std::span<const planned_removal> removals,
                       const std::function<void()>& change);
-  /// Frees what a call of that has kept for the next one.
+  /// Frees the pages and search results that with_pages_for() has kept for its next call.
   void forget_plan();
   /// Finds the subject of a paged message without its record. O(messages of its segment), in steps.
   std::optional<std::string> subject_of(stream_seq sequence);
