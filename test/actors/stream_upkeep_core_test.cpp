@@ -139,8 +139,8 @@ TEST_CASE("upkeep: publishers wait only while a compaction can help") {
   core.on_compacted(error{errc::unavailable, ""}, 0s);
   CHECK_FALSE(holds(wasteful, {}));
   core.on_written();
-  CHECK_FALSE(core.plans(59s));
-  CHECK(core.plans(60s));
+  CHECK_FALSE(core.begin_plan(59s));
+  CHECK(core.begin_plan(60s));
   CHECK_FALSE(holds({}, {.room = -(65 << 20)}));
   CHECK_FALSE(holds({}, {.room = -(63 << 20), .is_compacting = true}));
   CHECK(holds({}, {.room = -(65 << 20), .is_compacting = true}));

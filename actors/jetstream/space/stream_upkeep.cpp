@@ -1,7 +1,6 @@
 #include "actors/jetstream/space/stream_upkeep.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace troupe::jetstream {
 
@@ -55,45 +54,33 @@ void stream_upkeep::on_failure() {
 }
 
 std::shared_ptr<storage::compaction> stream_upkeep::plan(nanos now) {
-  if (!core_.plans(now)) return nullptr;
-  core_.plan_again_at(nanos::max());
+  if (!core_.begin_plan(now)) return nullptr;
   const bool can_plan = store_.can_plan_compaction();
-  auto work = can_plan ? store_.plan_compaction() : nullptr;
-  if (!work && store_.is_paged()) work = plan_group_list(now);
-  if (grouping_since_) core_.on_group_list_begun();
+  const auto work = can_plan ? store_.plan_compaction() : nullptr;
+  const auto list = !work && store_.is_paged() ? plan_group_list(now) : nullptr;
+  if (list) core_.on_group_list_begun(now);
   else if (work) core_.on_compaction_begun();
   else if (can_plan) core_.on_nothing_to_compact(now);
   else core_.on_plan_put_off(now);
   compacting_.set(core_.is_compacting() ? 1 : 0);
-  return work;
+  return work ? work : list;
 }
 
 std::shared_ptr<storage::compaction> stream_upkeep::plan_group_list(nanos now) {
-  constexpr std::chrono::seconds look_every{1}, longest_turn{60}; // its stream may end meanwhile
-  if (now < group_look_at_) {
-    core_.plan_again_at(group_look_at_);
-    return nullptr;
-  }
-  group_look_at_ = now + look_every;
-  auto work = store_.plan_group_list();
-  if (!work) return nullptr;
-  if (std::int64_t due = node_.grouping_due;
-      now.count() < due
-      || !node_.grouping_due.compare_exchange_strong(due, (now + longest_turn).count())) {
-    core_.plan_again_at(group_look_at_);
-    return nullptr;
-  }
-  grouping_since_ = now;
-  return work;
+  auto list = core_.begin_group_look(now) ? store_.plan_group_list() : nullptr;
+  if (!list) return nullptr;
+  if (std::int64_t due = node_.grouping_due; now.count() >= due
+                                             && node_.grouping_due.compare_exchange_strong(
+                                                 due, upkeep_core::end_of_group_turn(now).count()))
+    return list;
+  core_.on_group_list_put_off();
+  return nullptr;
 }
 
 void stream_upkeep::on_compacted(const storage::compaction& done, const result<void>& how,
                                  nanos now) {
-  constexpr std::chrono::seconds longest_list{5}; // more is a wait behind other compactions
   store_.compacted(done);
-  if (const auto began = std::exchange(grouping_since_, std::nullopt))
-    node_.grouping_due = (now + 9 * std::min<nanos>(now - *began, longest_list)).count();
-  core_.on_compacted(how, now);
+  if (const auto next_list = core_.on_compacted(how, now)) node_.grouping_due = next_list->count();
   compacting_.set(core_.is_compacting() ? 1 : 0);
 }
 

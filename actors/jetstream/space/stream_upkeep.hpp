@@ -34,8 +34,7 @@ public:
   nanos next_due() const { return core_.next_due(); }
 
 private:
-  /// The lists of a node are written one at a time, in a tenth of the time. Returns null also
-  /// while it waits for its turn.
+  /// Returns null also while the stream waits for its turn.
   std::shared_ptr<storage::compaction> plan_group_list(nanos now);
 
   storage::stream_store& store_;
@@ -45,8 +44,6 @@ private:
   space_meter::part taken_, waste_, writer_, compacting_;
   std::optional<space_meter::part> owed_; // to the volume
   storage::store_state seen_;
-  std::optional<nanos> grouping_since_; // of the compaction under way, if it writes a group list
-  nanos group_look_at_ = nanos::min();  // a look visits all paged segments
 };
 
 } // namespace troupe::jetstream

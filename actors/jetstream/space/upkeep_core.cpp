@@ -1,6 +1,7 @@
 #include "actors/jetstream/space/upkeep_core.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::jetstream {
 namespace {
@@ -21,6 +22,9 @@ const medium_allowance& allowance_of(storage::medium kind) {
 
 constexpr std::chrono::nanoseconds quiet_after = 3s, tidy_every = 5s, plan_every = 1s;
 constexpr std::chrono::nanoseconds urgently_every = 10ms, pause_after_failure = 60s;
+constexpr std::chrono::nanoseconds group_look_every = 1s, longest_group_turn = 60s;
+/// A list that takes longer has waited behind other compactions.
+constexpr std::chrono::nanoseconds longest_group_list = 5s;
 /// Less waste is not worth a copy: of a quiet stream, and of a busy one.
 constexpr std::uint64_t least_waste_at_rest = 32 << 10, least_waste = 128 << 10;
 /// In parts of a segment: see space_rule.
@@ -102,6 +106,12 @@ upkeep_core::nanos upkeep_core::plan_due() const {
   return std::max(paused_until_, std::min(plan_again_at_, wants_plan_ ? wanted : nanos::max()));
 }
 
+bool upkeep_core::begin_plan(nanos now) {
+  if (now < plan_due()) return false;
+  plan_again_at_ = nanos::max();
+  return true;
+}
+
 void upkeep_core::on_plan_put_off(nanos now) { paused_until_ = now + urgently_every; }
 
 void upkeep_core::on_nothing_to_compact(nanos now) {
@@ -111,19 +121,33 @@ void upkeep_core::on_nothing_to_compact(nanos now) {
 
 void upkeep_core::on_compaction_begun() { is_compacting_ = is_running_ = true; }
 
-void upkeep_core::on_group_list_begun() {
-  is_compacting_ = false;
-  is_running_ = true;
-}
-
-void upkeep_core::on_compacted(const result<void>& how, nanos now) {
+std::optional<upkeep_core::nanos> upkeep_core::on_compacted(const result<void>& how, nanos now) {
   // The job that puts the copy in place asks for the next plan.
   is_running_ = wants_plan_ = false;
   planned_at_ = nanos::min();
-  if (how) return;
+  if (!how) {
+    is_compacting_ = false;
+    paused_until_ =
+        now + (how.error().code == errc::limit_exceeded ? quiet_after : pause_after_failure);
+  }
+  const std::optional<nanos> began = std::exchange(grouping_since_, std::nullopt);
+  if (!began) return std::nullopt;
+  return now + 9 * std::min(now - *began, longest_group_list);
+}
+
+bool upkeep_core::begin_group_look(nanos now) {
+  const bool is_due = now >= group_look_at_;
+  if (is_due) group_look_at_ = now + group_look_every;
+  else plan_again_at_ = group_look_at_;
+  return is_due;
+}
+
+upkeep_core::nanos upkeep_core::end_of_group_turn(nanos now) { return now + longest_group_turn; }
+
+void upkeep_core::on_group_list_begun(nanos now) {
   is_compacting_ = false;
-  paused_until_ =
-      now + (how.error().code == errc::limit_exceeded ? quiet_after : pause_after_failure);
+  is_running_ = true;
+  grouping_since_ = now;
 }
 
 upkeep_core::nanos upkeep_core::next_due() const {

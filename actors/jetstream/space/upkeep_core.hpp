@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "protocol/result.hpp"
 #include "storage/index/message_index.hpp"
@@ -48,17 +49,25 @@ public:
   /// Before each job is taken.
   orders advance(const storage::store_space& own, const node_space& node, nanos now);
 
-  /// True: plan a compaction, and report that with one of the next three.
-  bool plans(nanos now) const { return now >= plan_due(); }
+  /// True: plan a compaction, and report that with one of the next three, or with a group list.
+  bool begin_plan(nanos now);
   /// The store cannot plan yet.
   void on_plan_put_off(nanos now);
   void on_nothing_to_compact(nanos now);
   void on_compaction_begun();
+  /// Returns when the node's next group list may begin, if this compaction has written one.
+  std::optional<nanos> on_compacted(const result<void>& how, nanos now);
+
+  // The group lists of a node are written one at a time, with pauses of nine times their length.
+
+  /// Returns whether this plan looks for a missing list, which visits all paged segments.
+  bool begin_group_look(nanos now);
+  /// A list is missing, but it is another stream's turn.
+  void on_group_list_put_off() { plan_again_at_ = group_look_at_; }
+  /// Returns when a turn that begins now ends at the latest, since its stream may end meanwhile.
+  static nanos end_of_group_turn(nanos now);
   /// Such a compaction frees no space, so no publisher waits for it.
-  void on_group_list_begun();
-  /// Has plans() ask again at this time without a further write. The last call counts.
-  void plan_again_at(nanos when) { plan_again_at_ = when; }
-  void on_compacted(const result<void>& how, nanos now);
+  void on_group_list_begun(nanos now);
 
   bool is_quiet() const { return is_quiet_; }
   /// From the first of a series of compactions until nothing is left to do.
@@ -75,6 +84,8 @@ private:
   storage::medium kind_;
   nanos quiet_at_, tidy_at_ = nanos::max(), recheck_at_ = nanos::max();
   nanos planned_at_ = nanos::min(), paused_until_ = nanos::min(), plan_again_at_ = nanos::max();
+  nanos group_look_at_ = nanos::min();
+  std::optional<nanos> grouping_since_; // of the compaction under way, if it writes a group list
   bool is_quiet_ = true, wants_plan_ = true, is_urgent_ = false;
   bool is_compacting_ = false, is_running_ = false, holds_ = false;
 };
