@@ -21,18 +21,13 @@ struct group_start {
 
 result<group_start> read_group_start(file& from, const data_key* key) {
   const error damaged{errc::malformed, "the head is damaged"};
-  const auto size = from.size();
-  if (!size) return size.error();
   const auto begin = read_part(from, 0, index_prefix::bytes);
   if (!begin) return begin.error();
   auto prefix = decode_group_prefix(*begin);
   constexpr uint32_t max_head_bytes = 4096;
-  if (!prefix || uint64_t{prefix->head.offset} + prefix->head.size != *size
-      || prefix->head.size > max_head_bytes)
-    return damaged;
-  auto page = read_part(from, prefix->head.offset, prefix->head.size);
+  if (!prefix || prefix->head.size > max_head_bytes) return damaged;
+  const auto page = read_head_page(from, *prefix, key);
   if (!page) return page.error();
-  if (!open_page(*page, prefix->head.offset, *prefix, key)) return damaged;
   auto head = decode_group_head(*page);
   if (!head) return damaged;
   return group_start{std::move(*prefix), std::move(*head)};

@@ -30,6 +30,16 @@ const index_page::child* slots_child(const index_page& directory, uint64_t dista
   return behind == all.begin() ? nullptr : &behind[-1];
 }
 
+result<std::string> read_head_page(file& from, const index_prefix& prefix, const data_key* key) {
+  const error damaged{errc::malformed, "the head is damaged"};
+  const auto size = from.size();
+  if (!size) return size.error();
+  if (uint64_t{prefix.head.offset} + prefix.head.size != *size) return damaged;
+  auto page = read_part(from, prefix.head.offset, prefix.head.size);
+  if (page && !open_page(*page, prefix.head.offset, prefix, key)) return damaged;
+  return page;
+}
+
 index_file::index_file(const stream_files& files, segment_file segment, index_prefix prefix,
                        index_head head, std::string bytes)
     : number_(next_index_number()), cache_(files.cache), segment_(std::move(segment)),
@@ -41,13 +51,11 @@ index_file_ptr index_file::open(const stream_files& files, const segment_file& s
                                 segment_summary& summary) {
   const auto opened = files.system->open(files.index_path(segment.header.number));
   if (!opened) return nullptr;
-  const auto size = (*opened)->size();
   const auto begin = read_part(**opened, 0, index_prefix::bytes);
-  const auto prefix = size && begin ? decode_index_prefix(*begin, segment) : std::nullopt;
-  if (!prefix || uint64_t{prefix->head.offset} + prefix->head.size != *size) return nullptr;
-  auto page = read_part(**opened, prefix->head.offset, prefix->head.size);
-  if (!page || !open_page(*page, prefix->head.offset, *prefix, files.key.get())) return nullptr;
-  auto head = decode_index_head(*page, segment, summary);
+  const auto prefix = begin ? decode_index_prefix(*begin, segment) : std::nullopt;
+  if (!prefix) return nullptr;
+  const auto page = read_head_page(**opened, *prefix, files.key.get());
+  auto head = page ? decode_index_head(*page, segment, summary) : std::nullopt;
   if (!head) return nullptr;
   return std::make_shared<index_file>(files, segment, *prefix, std::move(*head), std::string{});
 }

@@ -33,6 +33,10 @@ struct page_request {
 /// Returns the child of a directory of slots that has this distance, if any has; null otherwise.
 const index_page::child* slots_child(const index_page& directory, uint64_t distance);
 
+/// Reads and opens the head's page, with which the file has to end. Errors: `malformed`, and those
+/// of the file.
+result<std::string> read_head_page(file& from, const index_prefix& prefix, const data_key* key);
+
 class index_file {
 public:
   enum class home : uint8_t { disk, memory };

@@ -217,8 +217,7 @@ void stream_actor::fetch_first_time() {
   if (fetches_first_time_ || !life_.is_sound()) return;
   const auto first = core_->store().untimed_first();
   if (!first) return;
-  const auto read = [fetch = core_->store().prefetch(*first)] { static_cast<void>(fetch()); };
-  fetches_first_time_ = turns_.fill_cache(read, [this] {
+  fetches_first_time_ = turns_.try_read_elsewhere(core_->store(), *first, [this] {
     fetches_first_time_ = false;
     // The cache may have dropped the record by the next report.
     if (life_.is_sound()) static_cast<void>(core_->store().untimed_first());
@@ -246,10 +245,8 @@ caf::result<stream_snapshot_ptr> stream_actor::report(const report_stream& wante
   consumer_set* consumers = service_.consumers();
   if (consumers != nullptr && !wanted.consumer.empty()) {
     const std::optional<stream_seq> missing = next.add_one(*consumers, wanted.consumer);
-    if (missing && life_.is_sound()) {
-      const auto read = [fetch = core_->store().prefetch(*missing)] { static_cast<void>(fetch()); };
-      static_cast<void>(turns_.fill_cache(read, [] {})); // the next report tries again
-    }
+    if (missing && life_.is_sound()) // the next report tries again
+      static_cast<void>(turns_.try_read_elsewhere(core_->store(), *missing, [] {}));
     return next.take();
   }
   if (!wanted.with_consumers || consumers == nullptr || next.add_some(*consumers))

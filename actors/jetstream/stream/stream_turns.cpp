@@ -128,6 +128,11 @@ void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq
   if (!fill_cache(read, go_on)) after_pause(std::move(then));
 }
 
+bool stream_turns::try_read_elsewhere(const storage::stream_store& store, stream_seq seq,
+                                      call then) {
+  return fill_cache([fetch = store.prefetch(seq)] { static_cast<void>(fetch()); }, std::move(then));
+}
+
 void stream_turns::after_pause(call then) {
   after_pause_.push_back(std::move(then));
   pause_.not_after(home_.now() + pause_after_failed_read);

@@ -66,6 +66,9 @@ public:
   void on_job_done(const job_done& job);
   /// Brings a message into the system's memory. If that fails, `then` comes after a pause.
   void read_elsewhere(const storage::stream_store& store, stream_seq seq, call then);
+  /// Tries that once, and says nothing of a failure. Returns whether the lane has taken the job.
+  [[nodiscard]] bool try_read_elsewhere(const storage::stream_store& store, stream_seq seq,
+                                        call then);
   weak_handle<stream_handle> to_stream() const { return {stream_->address()}; }
   /// Nothing is called from now on.
   void stop();
