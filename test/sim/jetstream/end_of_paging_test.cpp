@@ -11,7 +11,6 @@
 #include "test/sim/jetstream/history_checker.hpp"
 #include "test/sim/jetstream/jetstream_client.hpp"
 #include "test/sim/jetstream/jetstream_scenario.hpp"
-#include "test/sim/jetstream/replica_checker.hpp"
 #include "test/sim/seed_search.hpp"
 #include "test/storage/faulty_file_system.hpp"
 
@@ -209,16 +208,10 @@ private:
   }
 
   void await(const std::function<bool()>& condition, const std::string& what) {
-    const nanos until = world_.time + 70s;
-    while (!condition() && world_.time < until)
-      world_.run_until(world_.time + 5ms);
-    if (!condition()) world_.fail("it waits in vain for " + what);
+    await_condition(world_, 70s, condition, what);
   }
 
-  void settle() {
-    await([this] { return check_health(world_, shape_).empty(); }, "health");
-    world_.run_until(world_.time + 2s); // for the accounts' routes
-  }
+  void settle() { await_settled(world_, 70s, shape_); }
 
   void operate(const std::function<bool()>& call) {
     operator_.connection.start([this, call] {

@@ -11,7 +11,6 @@
 #include "test/sim/jetstream/history_checker.hpp"
 #include "test/sim/jetstream/jetstream_client.hpp"
 #include "test/sim/jetstream/jetstream_scenario.hpp"
-#include "test/sim/jetstream/replica_checker.hpp"
 #include "test/sim/seed_search.hpp"
 
 namespace troupe::test {
@@ -50,16 +49,10 @@ public:
 
 private:
   void await(const std::function<bool()>& condition, const std::string& what) {
-    const nanos until = world_.time + 20s;
-    while (!condition() && world_.time < until)
-      world_.run_until(world_.time + 5ms);
-    if (!condition()) world_.fail("it waits in vain for " + what);
+    await_condition(world_, 20s, condition, what);
   }
 
-  void settle() {
-    await([this] { return check_health(world_, shape_).empty(); }, "health");
-    world_.run_until(world_.time + 2s); // for the accounts' routes
-  }
+  void settle() { await_settled(world_, 20s, shape_); }
 
   void operate(const std::function<bool()>& call) {
     operator_.connection.start([&] {

@@ -257,6 +257,20 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   }
 }
 
+void await_condition(cluster_simulation& world, nanos within,
+                     const std::function<bool()>& condition, const std::string& what) {
+  const nanos until = world.time + within;
+  while (!condition() && world.time < until)
+    world.run_until(world.time + 5ms);
+  if (!condition()) world.fail("it waits in vain for " + what);
+}
+
+void await_settled(cluster_simulation& world, nanos within, const jetstream_shape& shape) {
+  await_condition(
+      world, within, [&] { return check_health(world, shape).empty(); }, "health");
+  world.run_until(world.time + 2s);
+}
+
 run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
                                    const jetstream_shape& shape) {
   cluster_simulation world(system, seed, shape.jetstream_nodes > 1 && seed % 2 == 0 ? 1 : 2);
