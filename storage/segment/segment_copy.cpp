@@ -12,12 +12,22 @@
 #include "storage/index/index_file.hpp"
 #include "storage/segment/segment_image.hpp"
 #include "storage/segment/segment_walk.hpp"
+#include "storage/store_space.hpp"
 
 namespace troupe::storage {
 namespace {
 
 /// So many small neighbours are joined, even if little is wasted.
 constexpr size_t many_segments = 8;
+
+/// A limit soon removes the rest of the segment in which a stream begins, so a long stream with
+/// room waits for that. Copies would write each of its messages about once more.
+bool awaits_removal(const message_index& index, const segment& in, const copy_options& options) {
+  constexpr uint64_t long_stream_segments = 16;
+  return in.index.first() < index.marks.live && options.parts <= space_rule{}.parts
+         && in.end * long_stream_segments < index.bytes()
+         && (!options.compress || in.is_compressed);
+}
 
 /// Which neighbours from `begin` on are worth a copy: one behind the last of them, or `begin`.
 size_t end_of_run(const message_index& index, size_t begin, const copy_options& options,
@@ -276,6 +286,7 @@ std::shared_ptr<compaction> plan_copy(const stream_files& files, const message_i
   for (unsigned parts = 2; parts <= options.parts; parts *= 2)
     for (size_t begin = 0; begin + 1 < segments.size(); ++begin) {
       if (segments[begin + 1]->index.first() <= index.marks.live) continue;
+      if (awaits_removal(index, *segments[begin], options)) continue;
       if (const size_t end = end_of_run(index, begin, options, parts); end > begin)
         return std::make_shared<segment_copy>(files, index, begin, end, options);
     }

@@ -19,8 +19,9 @@ struct small_disk {
     REQUIRE(files.make_directory("r/s"));
     open();
   }
-  void open() {
+  void open(size_t segment_bytes = 0) {
     store_options options;
+    options.segment_bytes = segment_bytes;
     options.directory = "r/s";
     store = std::move(*stream_store::open(files, options));
     log = std::move(*consumer_log::open(files, "r/s", store->totals().last));
@@ -126,6 +127,21 @@ TEST_CASE_METHOD(small_disk, "space: a stricter rule copies the most wasteful se
   store->committed(*job);
   CHECK(files.used("r/s/1.seg") == first);
   CHECK(files.used("r/s/2.seg") < second / 4 * 3);
+}
+
+TEST_CASE_METHOD(small_disk, "space: a long stream copies its front only if space is short") {
+  const bool is_long = GENERATE(false, true);
+  open(64 << 10);
+  for (int i = 0; i < (is_long ? 300 : 100); ++i)
+    REQUIRE(put("a", 4000));
+  compact();
+  const uint64_t whole = files.used("r/s/1.seg");
+  store->remove_before(stream_seq{13}).value();
+  compact();
+  CHECK((files.used("r/s/1.seg") == whole) == is_long);
+  store->set_space_rule({UINT64_MAX, 16});
+  compact();
+  CHECK(files.used("r/s/1.seg") < whole / 2);
 }
 
 TEST_CASE_METHOD(small_disk, "space: removals and acks free a full disk") {
