@@ -1,6 +1,8 @@
 #include "storage/segment/segment_summary.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <functional>
 #include <span>
 #include <utility>
 
@@ -19,7 +21,8 @@ class segment_scan {
 public:
   segment_scan(const segment_file& segment, const data_key* key)
       : segment_(segment), key_(segment.has_encrypted_records() ? key : nullptr),
-        walk_({}, segment.header) {
+        walk_({}, segment.header),
+        recent_(std::bit_ceil(std::clamp<uint64_t>(segment.size / 1024, 1, 32768))) {
     out_.marks = {segment.header.first, {}, segment.header.last_time};
     out_.newest = segment.header.last_time;
   }
@@ -60,10 +63,18 @@ public:
   }
 
 private:
-  /// Neighbouring messages with the same subject.
+  /// Linked messages of one subject. Its next run begins behind the last of them.
   struct subject_run {
     uint32_t name_at, name_size; // in names_
     uint32_t first, last;        // in messages_
+    uint32_t count;
+  };
+  struct sorted_run {
+    uint64_t key; // the first bytes behind those that all subjects share
+    const subject_run* run;
+  };
+  struct recent_run {
+    uint32_t tag = 0, run = 0; // more bits of the subject's hash, and a place in runs_
   };
 
   /// The first sequence behind a damage shows how much is missing.
@@ -126,14 +137,28 @@ private:
     messages_.push_back({static_cast<uint32_t>(distance),
                          static_cast<uint32_t>(base_ + walk_.offset),
                          static_cast<uint32_t>(2 * record.size + (has_headers ? 1 : 0)), 0});
-    if (!runs_.empty() && name_of(runs_.back()) == message.subject) {
-      link(std::exchange(runs_.back().last, number), number);
-      return true;
-    }
-    runs_.push_back({static_cast<uint32_t>(names_.size()),
-                     static_cast<uint32_t>(message.subject.size()), number, number});
-    names_.append(message.subject);
+    if (!is_run_of(run_, message.subject)) run_ = run_for(message.subject, number);
+    link(std::exchange(runs_[run_].last, number), number);
+    ++runs_[run_].count;
     return true;
+  }
+
+  /// Returns the subject's latest run, or a new one if another subject has taken its place among
+  /// the recent ones. Further runs only make the sorting longer.
+  uint32_t run_for(std::string_view subject, uint32_t message) {
+    const uint64_t hash = std::hash<std::string_view>{}(subject);
+    recent_run& known = recent_[hash & (recent_.size() - 1)];
+    const auto tag = static_cast<uint32_t>(hash >> 32);
+    if (known.tag == tag && is_run_of(known.run, subject)) return known.run;
+    known = {tag, static_cast<uint32_t>(runs_.size())};
+    runs_.push_back({static_cast<uint32_t>(names_.size()), static_cast<uint32_t>(subject.size()),
+                     message, message, 0});
+    names_.append(subject);
+    return known.run;
+  }
+
+  [[gnu::flatten]] bool is_run_of(uint32_t run, std::string_view subject) const {
+    return run < runs_.size() && name_of(runs_[run]) == subject;
   }
 
   std::string_view name_of(const subject_run& run) const {
@@ -144,21 +169,39 @@ private:
     messages_[from].lead = messages_[to].distance - messages_[from].distance;
   }
 
-  void encode_subjects() {
-    std::stable_sort(runs_.begin(), runs_.end(), [&](const subject_run& a, const subject_run& b) {
-      return name_of(a) < name_of(b);
+  /// Returns the runs by subject, and then by age. Most comparisons need only the keys.
+  [[gnu::flatten]] std::vector<sorted_run> sort_runs() const {
+    size_t shared = SIZE_MAX;
+    for (const subject_run& run : runs_)
+      shared = std::min(shared, common_bytes(name_of(runs_.front()), name_of(run)));
+    std::vector<sorted_run> all;
+    all.reserve(runs_.size());
+    for (const subject_run& run : runs_) {
+      uint64_t key = 0;
+      name_of(run).copy(reinterpret_cast<char*>(&key), sizeof key, shared);
+      all.push_back({__builtin_bswap64(key), &run});
+    }
+    std::sort(all.begin(), all.end(), [this](const sorted_run& a, const sorted_run& b) {
+      if (a.key != b.key) return a.key < b.key;
+      const int order = name_of(*a.run).compare(name_of(*b.run));
+      return order != 0 ? order < 0 : a.run < b.run;
     });
+    return all;
+  }
+
+  void encode_subjects() {
+    const std::vector<sorted_run> sorted = sort_runs();
     std::string_view before;
-    for (auto run = runs_.begin(); run != runs_.end();) {
-      const std::string_view name = name_of(*run);
-      const uint32_t first = run->first;
-      uint32_t last = run->last, count = last - first + 1;
-      for (++run; run != runs_.end() && name_of(*run) == name; ++run) {
-        link(std::exchange(last, run->last), run->first);
-        count += run->last - run->first + 1;
+    for (auto at = sorted.begin(); at != sorted.end();) {
+      subject_run whole = *at->run;
+      const std::string_view name = name_of(whole);
+      for (++at; at != sorted.end() && at->key == at[-1].key && name_of(*at->run) == name; ++at) {
+        link(std::exchange(whole.last, at->run->last), at->run->first);
+        whole.count += at->run->count;
       }
-      put_summary_subject(out_.subjects, std::exchange(before, name), name,
-                          {count, messages_[first].distance, messages_[last].distance});
+      put_summary_subject(
+          out_.subjects, std::exchange(before, name), name,
+          {whole.count, messages_[whole.first].distance, messages_[whole.last].distance});
     }
   }
 
@@ -171,6 +214,8 @@ private:
   size_t measured_ = 0; // damages whose loss is known
   std::vector<summary_message> messages_;
   std::vector<subject_run> runs_;
+  std::vector<recent_run> recent_; // by the hash of their subject
+  uint32_t run_ = 0;               // of the last message
   std::string names_;
 };
 

@@ -1,9 +1,11 @@
 // The index file of a full segment, and the set of its gaps.
 #include "storage/index/index_format.hpp"
 
+#include <map>
 #include <random>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "storage/stream_store.hpp"
 #include "test/catch.hpp"
@@ -45,6 +47,39 @@ struct indexed_segment {
 };
 
 } // namespace
+
+TEST_CASE("index file: its subjects are sorted and counted, however alike they are") {
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random(seed);
+    storage::test::faulty_file_system disk{1};
+    REQUIRE(disk.make_directory("s"));
+    store_options options;
+    options.directory = "s";
+    const auto store = stream_store::open(disk, options);
+    std::map<std::string, summary_subject> model;
+    for (uint64_t distance = 0; distance < 2000; ++distance) {
+      std::string subject(1 + seed % 3 * 6, 'p');
+      for (uint64_t left = random() % 4; left > 0; --left)
+        subject.append(random() % 2 == 0 ? 1 : 7, "a\xc3"[random() % 2]);
+      (*store)->append(subject, "", std::string(seed * 10, 'b'), 1);
+      summary_subject& known =
+          model.try_emplace(subject, summary_subject{0, distance, distance}).first->second;
+      ++known.messages;
+      known.last = distance;
+    }
+    REQUIRE((*store)->commit_here());
+    std::string expected;
+    std::string_view before;
+    for (const auto& [subject, state] : model)
+      put_summary_subject(expected, std::exchange(before, subject), subject, state);
+    const stream_files files{&disk, "s", nullptr};
+    const segment_file file = *find_segment(files, 1);
+    const segment_summary summary = *scan_stored_segment(files, file);
+    CHECK(summary.subjects == expected);
+    CHECK(encode_index(summary, file, nullptr)); // it follows each subject's messages
+  }
+}
 
 TEST_CASE("index file: it gives back the summary that it was made of") {
   for (uint64_t seed = 0; seed < 24; ++seed) {
