@@ -337,8 +337,11 @@ attempt<removed> stream_store::remove_before(stream_seq sequence) {
       end - marks.live <= std::min(some_messages, index_.subjects().size() / subjects_per_read);
   while (marks.live < end && total.messages < (is_small ? some_messages : few_messages)
          && total.bytes < most_bytes_read) {
-    const auto message = reader_->read(marks.live);
-    const auto facts = message ? upkeep_.prepare(marks.live, message->subject) : std::nullopt;
+    const record_spot record = pages_.locate(marks.live).known;
+    if (record.in == nullptr) break;
+    const auto message = reader_->read(marks.live, record);
+    const auto facts =
+        message ? upkeep_.prepare(marks.live, message->subject, record) : std::nullopt;
     if (!facts) break;
     const removed one = remove_unrecorded(marks.live, message->subject, *facts, false);
     total.messages += one.messages;

@@ -174,6 +174,10 @@ std::vector<interest_change> shard_core::all_local_interest() const {
   return subject.starts_with("$JS.ACK.") || subject.starts_with("$JS.API.DIRECT.GET.");
 }
 
+[[gnu::flatten]] static bool has_inbox_prefix(std::string_view subject) {
+  return subject.starts_with("_INBOX.");
+}
+
 /// Acks and direct gets of JetStream have subjects of their own and would miss the cache. Those of
 /// one consumer or stream share the result of a stand-in, unless a filter tells them apart.
 bool shard_core::has_stand_in(const subject_index& filters, std::string_view subject, uint64_t hash) {
@@ -216,7 +220,7 @@ bool shard_core::has_inbox_stand_in(const subject_index& filters, std::string_vi
 shard_core::find_or_build(std::string_view subject, uint64_t hash, shared_interest::view* shared) {
   // The table has this shard's filters too, once they are announced.
   const subject_index& filters = shared != nullptr ? (*shared)->index : index_;
-  const bool is_inbox = subject.starts_with("_INBOX.");
+  const bool is_inbox = has_inbox_prefix(subject);
   if ((shared == nullptr || !index_.has_changes())
       && (is_inbox ? has_inbox_stand_in(filters, subject, hash)
                    : is_one_of_many(subject) && has_stand_in(filters, subject, hash))) {
@@ -250,7 +254,7 @@ const match_result& shard_core::match_other(std::string_view subject) {
 [[gnu::noinline]] const match_result& shard_core::match_shared(std::string_view subject) {
   const uint64_t hash = index_.hash(subject);
   // A cached subject needs no view, whose announcement is a fence.
-  if (seen_version_ == version_->load(std::memory_order_acquire) && !subject.starts_with("_INBOX.")
+  if (seen_version_ == version_->load(std::memory_order_acquire) && !has_inbox_prefix(subject)
       && !is_one_of_many(subject))
     if (const cached_match* found = cache_.find(subject, hash)) return remember(*found);
   shared_interest::view table(*shared_, *reader_);

@@ -79,12 +79,11 @@ bool gap_set::has_message(stream_seq sequence) const {
   return gap == ranges_.end() || gap->first > at;
 }
 
-std::optional<stream_seq> gap_set::next_message(stream_seq from) const {
-  uint64_t at = distance_of(from);
-  if (!bits_.empty()) at = next_bit(at, false);
-  else if (const auto gap = range_from(at); gap != ranges_.end() && gap->first <= at)
-    at = uint64_t{gap->last} + 1;
-  return at < span_ ? std::optional{first_ + at} : std::nullopt;
+uint64_t gap_set::distance_of_next(stream_seq from) const {
+  const uint64_t at = distance_of(from);
+  if (!bits_.empty()) return next_bit(at, false);
+  const auto gap = range_from(at);
+  return gap != ranges_.end() && gap->first <= at ? uint64_t{gap->last} + 1 : at;
 }
 
 stream_seq gap_set::next_gap(stream_seq from) const {

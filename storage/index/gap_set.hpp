@@ -30,7 +30,10 @@ public:
   stream_seq end() const { return first_ + span_; }
   bool has_message(stream_seq sequence) const;
   /// Returns the first message at or after a sequence.
-  std::optional<stream_seq> next_message(stream_seq from) const;
+  std::optional<stream_seq> next_message(stream_seq from) const {
+    const uint64_t at = distance_of_next(from);
+    return at < span_ ? std::optional{first_ + at} : std::nullopt;
+  }
   /// Returns the first sequence without a message at or after `from`.
   stream_seq next_gap(stream_seq from) const;
   std::optional<stream_seq> last_message() const;
@@ -48,6 +51,8 @@ private:
   };
 
   uint64_t distance_of(stream_seq sequence) const;
+  /// The distance of next_message(); span_ if there is none.
+  uint64_t distance_of_next(stream_seq from) const;
   /// The first range that does not end before the distance.
   std::vector<range>::const_iterator range_from(uint64_t distance) const;
   /// The first distance from `from` on whose bit is as wanted; span_ if there is none.

@@ -11,6 +11,24 @@
 #include "storage/segment/segment_format.hpp"
 
 namespace troupe::storage {
+namespace {
+
+/// Returns the place of message_index::segment_from() among segments, of which there is one at
+/// least. Places cost less than the iterators of a deque.
+[[gnu::flatten]] size_t segment_place(const std::deque<std::shared_ptr<segment>>& segments,
+                                      stream_seq sequence, size_t& hint) {
+  const auto begins_behind = [&](size_t at) { return sequence < segments[at]->index.first(); };
+  size_t low = 0, high = segments.size() - 1;
+  if (sequence >= segments.back()->index.first()) return high;
+  if (hint < high && !begins_behind(hint) && begins_behind(hint + 1)) return hint;
+  while (low + 1 < high) {
+    const size_t middle = (low + high) / 2;
+    (begins_behind(middle) ? high : low) = middle;
+  }
+  return hint = low;
+}
+
+} // namespace
 
 uint64_t message_index::accounted(const record_sums& records) const {
   const uint64_t texts = records.bytes - records.count * format::record_bytes;
@@ -23,13 +41,10 @@ uint64_t message_index::accounted(const record_spot& record) const {
   return accounted(record.size - seal, record.has_headers);
 }
 
-std::deque<std::shared_ptr<segment>>::const_iterator
+[[gnu::flatten]] std::deque<std::shared_ptr<segment>>::const_iterator
 message_index::segment_from(stream_seq sequence) const {
-  auto at = segments.end();
-  if (segments.empty() || sequence < segments.back()->index.first())
-    at = std::upper_bound(segments.begin(), segments.end(), sequence,
-                          [](stream_seq s, const auto& in) { return s < in->index.first(); });
-  return at == segments.begin() ? at : std::prev(at);
+  if (segments.empty()) return segments.end();
+  return segments.begin() + static_cast<ptrdiff_t>(segment_place(segments, sequence, found_at_));
 }
 
 stream_seq message_index::segment_end(stream_seq sequence) const {
@@ -37,9 +52,11 @@ stream_seq message_index::segment_end(stream_seq sequence) const {
   return next == segments.end() ? marks.next : (*next)->index.first();
 }
 
-message_index::spot message_index::slot_of(stream_seq sequence) const {
+[[gnu::flatten]] message_index::spot message_index::slot_of(stream_seq sequence) const {
   if (segments.empty()) return {};
-  segment* const in = segment_from(sequence)->get();
+  segment* in = segments.back().get();
+  if (sequence < in->index.first())
+    in = segments[segment_place(segments, sequence, found_at_)].get();
   const size_t slot = in->index.find(sequence);
   return slot == segment_index::none ? spot{} : spot{in, slot};
 }

@@ -231,6 +231,7 @@ private:
   stream_seq settled_before_{}, settling_before_{};
   mutable std::vector<stream_seq> settled_; // scratch
   mutable uint64_t unlinked_bridges_ = 0, cut_chains_ = 0;
+  mutable size_t found_at_ = 0; // segment_from() looks there first: limits and replays go in order
   stream_seq resident_from_{};
   mutable std::vector<std::shared_ptr<segment>> chained_; // paged, and with slots
   mutable std::string unchained_to_;                      // the subject at which unchain() goes on

@@ -16,8 +16,12 @@ const subject_filters::range every_subject{};
 
 std::optional<removal_facts> paged_upkeep::prepare(stream_seq sequence, std::string_view subject) {
   const attempt<record_spot> record = pages_.locate(sequence);
-  if (record.needs_read) return std::nullopt;
-  removal_facts facts{record.known};
+  return record.needs_read ? std::nullopt : prepare(sequence, subject, record.known);
+}
+
+std::optional<removal_facts> paged_upkeep::prepare(stream_seq sequence, std::string_view subject,
+                                                   const record_spot& record) {
+  removal_facts facts{record};
   if (index_.marks.live >= index_.resident_from()) return facts;
   const bool is_paged = sequence < index_.resident_from();
   if (is_paged && facts.record.in->index.slots() > 0
@@ -229,7 +233,7 @@ walk_outcome paged_upkeep::settle(uint64_t until) {
 
 attempt<std::optional<paged_upkeep::entry>> paged_upkeep::settled_entry(std::string_view subject) {
   const uint64_t until = index_.steps + steps_of_call;
-  if (!unchain(subject, until)) return {{}, index_.marks.live};
+  if (!unchain(subject, until)) return {{}, only_pages};
   const stream_seq end = std::min(index_.marks.live, index_.resident_from());
   while (is_unsettled()) {
     auto e = index_.subjects().find(subject);
@@ -242,7 +246,7 @@ attempt<std::optional<paged_upkeep::entry>> paged_upkeep::settled_entry(std::str
         || run_walk{}.advance(pages_, **index_.segment_from(from),
                               subject_filters::range{std::string{subject}, true}, UINT64_MAX, visit)
                != walk_outcome::done)
-      return {{}, index_.marks.live};
+      return {{}, only_pages};
     e = index_.subjects().find(subject);
     if (!e) break;
     e->paged_first = high;

@@ -41,11 +41,14 @@ public:
 
   /// Prepares message_index::remove() for a message that is there. Returns nothing at a miss.
   std::optional<removal_facts> prepare(stream_seq sequence, std::string_view subject);
+  /// The same if its record is located.
+  std::optional<removal_facts> prepare(stream_seq sequence, std::string_view subject,
+                                       const record_spot& record);
   /// Prepares message_index::remove_before(). O(messages of one segment).
   std::optional<segment_rest> prepare_front(stream_seq sequence);
   /// Prepares the erasure of a removed paged message. `in` is null if no file has it any more.
   std::optional<record_spot> removed_record(stream_seq sequence);
-  /// Calls `change`, in which those three do not miss for these removals. Returns false at a miss.
+  /// Calls `change`, in which those above do not miss for these removals. Returns false at a miss.
   bool with_pages_for(std::span<const planned_removal> removals,
                       const std::function<void()>& change);
   /// Frees the pages and search results that with_pages_for() has kept for its next call.

@@ -42,8 +42,9 @@ size_t place_of(std::string_view subject) {
   return ((end + subject.size()) * 0x9e3779b97f4a7c15) >> 58;
 }
 
+/// The first head is never after the subject.
 size_t last_not_after(const std::vector<std::string>& heads, std::string_view subject) {
-  const auto at = std::upper_bound(heads.begin(), heads.end(), subject,
+  const auto at = std::upper_bound(heads.begin() + 1, heads.end(), subject,
                                    [](std::string_view a, std::string_view b) { return a < b; });
   return static_cast<size_t>(at - heads.begin()) - 1;
 }
@@ -199,7 +200,8 @@ void subject_table::store(state_place state, const entry& e) const {
   std::memcpy(state.at + 22, &paged_first, 6);
 }
 
-subject_table::spot subject_table::locate(std::string_view subject) const {
+[[gnu::flatten, gnu::noinline]] subject_table::spot
+subject_table::locate(std::string_view subject) const {
   spot s;
   s.level = last_not_after(firsts_, subject);
   s.leaf = last_not_after(levels_[s.level].heads, subject);
@@ -231,7 +233,8 @@ subject_table::spot subject_table::locate(std::string_view subject) const {
   return s;
 }
 
-subject_table::state_place subject_table::find_state(std::string_view subject, spot& s) const {
+[[gnu::flatten]] subject_table::state_place subject_table::find_state(std::string_view subject,
+                                                                      spot& s) const {
   recent& known = recent_[place_of(subject)];
   if (known.version == version_ && known.subject == subject) return known.state;
   s = locate(subject);

@@ -83,6 +83,10 @@ result<message_view> stream_reader::read(stream_seq sequence) {
   const auto [at, missing] = pages_.locate(sequence);
   if (missing) return error{errc::unavailable, "would wait"};
   if (at.in == nullptr) return error{errc::not_found, "no message found"};
+  return read(sequence, at);
+}
+
+result<message_view> stream_reader::read(stream_seq sequence, const record_spot& at) {
   const uint64_t offset = at.offset;
   const size_t size = at.size;
   const data_key* const key = at.in->has_encrypted_records() ? files_.key.get() : nullptr;

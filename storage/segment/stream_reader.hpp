@@ -35,6 +35,8 @@ public:
   /// Errors of place::read(); `not_found` only if the index lacks the message. The views live until
   /// the next call.
   result<message_view> read(stream_seq sequence);
+  /// The same for a message whose record is located.
+  result<message_view> read(stream_seq sequence, const record_spot& at);
   /// The places of one segment share a descriptor.
   result<place> place_of(stream_seq sequence);
   /// Returns place_of() as work for a thread that may wait for a page. `files` are the reader's.
