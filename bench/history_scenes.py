@@ -50,6 +50,21 @@ def history(subjects: int, size: int) -> Callable[[Stage, float], Rows]:
     return scene
 
 
+def resident(stage: Stage, share: float) -> Rows:
+    """Buckets and work queues are not paged, and must not pay for the streams that are."""
+    count = scaled(2000, share) * 1000
+    stage.start()
+    stage.connect()
+    stage.do("bucket", name="B")
+    cost = stage.cost("fill", subject="$KV.B.device.#", subjects=count // 10, count=count, bytes=100)
+    yield Row(f"one of {count:,} puts into a bucket of {count // 10:,} keys", cost.cpu / count, "µs")
+    stage.do("streams", subject="j.>", stream={"name": "S", "retention": "workqueue"})
+    worker = {"durable_name": "w", "ack_policy": "explicit", "max_ack_pending": -1}
+    stage.do("consumer", name="S", consumer=worker, count=0)
+    yield Row(f"one of {count:,} publishes to a work queue", stage.cost("fill", subject="j.#", subjects=1000, count=count, bytes=100).cpu / count, "µs")
+    yield Row("its delivery and its ack", stage.cost("work", name="S", consumer=worker, count=count, linger=1).cpu / count, "µs")
+
+
 def failover(stage: Stage, share: float) -> Rows:
     count = scaled(5000, share) * 1000
     stage.start(3)
@@ -67,5 +82,6 @@ def failover(stage: Stage, share: float) -> Rows:
 
 
 HISTORY_SCENES: dict[str, Callable[[Stage, float], Rows]] = {
-    "history": history(1000, 100), "history-of-devices": history(100_000, 100), "history-of-empty": history(1000, 0), "failover": failover,
+    "history": history(1000, 100), "history-of-devices": history(100_000, 100), "history-of-empty": history(1000, 0),
+    "resident": resident, "failover": failover,
 }
