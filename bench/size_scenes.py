@@ -127,6 +127,7 @@ def interest(stage: Stage, share: float) -> Rows:
     worker = {"durable_name": "w", "filter_subject": "j.>", "ack_policy": "explicit", "ack_wait": HOUR, "max_ack_pending": -1}
     stage.do("consumer", name="S", consumer=worker, count=0)
     stage.do("fill", subject="j.#", subjects=1000, count=count, bytes=100)
+    time.sleep(2)  # the index of the last full segment is written up to a second later, and is a cost of the publishes
     cost = stage.cost("visit", name="S", consumer={"ack_policy": "explicit"}, count=1, linger=1)
     yield Row(f"a consumer comes and goes, interest stream with {count:,} messages", cost.cpu, "ms")
     stage.do("fetch", name="S", consumer=worker, count=count // 10)
