@@ -110,6 +110,37 @@ TEST_CASE_METHOD(replica_at_limit, "room: a blocked follower copies a stream tha
   CHECK_FALSE(core.is_blocked());
 }
 
+TEST_CASE_METHOD(replica_at_limit, "room: a needed follower with failed files keeps its vote") {
+  budget = {};
+  const bool is_peer_down = GENERATE(false, true);
+  view = {.own_bytes = 100,
+          .leader_bytes = 100,
+          .has_failed = true,
+          .others_suffice = !is_peer_down,
+          .has_lagging_voter = !is_peer_down};
+  CHECK_FALSE(follow(0s));
+  CHECK_FALSE(follow(5s));
+  SECTION("until the others suffice") {
+    view.others_suffice = true;
+    view.has_lagging_voter = false;
+  }
+  SECTION("until a leader reports a smaller stream") {
+    view.leader_bytes = 0;
+    view.has_report = false;
+    CHECK_FALSE(follow(6s));
+    view.has_report = true;
+  }
+  SECTION("until a reopening shows that its files have more than the leader") {
+    view.has_failed = false;
+    view.own_bytes = 500;
+    CHECK_FALSE(follow(6s));
+    view.has_failed = true;
+    view.own_bytes = 100; // with a purge that it cannot write
+    CHECK_FALSE(follow(6s));
+  }
+  CHECK(follow(7s));
+}
+
 TEST_CASE_METHOD(replica_at_limit, "room: a leader hands over only to a majority with room") {
   lead(0s, 0);
   CHECK_FALSE(core.hands_over());

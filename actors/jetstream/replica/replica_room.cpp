@@ -48,10 +48,9 @@ std::int64_t replica_room::own_bytes() const {
   return static_cast<std::int64_t>(s_.core.store().totals().bytes);
 }
 
-std::int64_t replica_room::leader_bytes() const {
-  const std::uint64_t bytes = s_.setup.tools->cluster->board->with_directory(
-      [this](const stream_directory& all) { return all.figures_of(s_.setup.place.id).bytes; });
-  return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, node_budget::endless));
+stream_figures replica_room::reported() const {
+  return s_.setup.tools->cluster->board->with_directory(
+      [this](const stream_directory& all) { return all.figures_of(s_.setup.place.id); });
 }
 
 bool replica_room::others_suffice() const {
@@ -82,7 +81,11 @@ void replica_room::follow(bool has_failed) {
                                 .has_failed = has_leader && has_failed,
                                 .copies = member_.needs_transfer()};
   if (view.declines || is_at_limit() || is_disk_full()) {
-    view.leader_bytes = leader_bytes();
+    const stream_figures figures = reported();
+    view.leader_bytes =
+        static_cast<std::int64_t>(std::min<std::uint64_t>(figures.bytes, node_budget::endless));
+    view.has_report = figures.is_served;
+    view.has_lagging_voter = member_.has_log() && member_.has_lagging_voter();
     view.others_suffice = others_suffice();
   }
   if (core_.follow(view)) member_.begin_receiving();

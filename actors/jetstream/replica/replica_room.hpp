@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/jetstream/replica/room_core.hpp"
+#include "actors/jetstream/report/stream_figures.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/stream_role.hpp"
 #include "actors/raft/group_member.hpp"
@@ -30,7 +31,7 @@ public:
 private:
   node_budget budget() const;
   std::int64_t own_bytes() const;
-  std::int64_t leader_bytes() const;
+  stream_figures reported() const;
   bool others_suffice() const;
   void follow(bool has_failed);
   void lead();

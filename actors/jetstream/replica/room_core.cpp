@@ -14,6 +14,7 @@ constexpr std::int64_t most_limit_grace = 8 << 20, most_overdraft = 64 << 20;
 constexpr std::chrono::milliseconds room_reports_settle{1000}, room_handover_delay{500};
 constexpr std::chrono::milliseconds room_poll_interval{250};
 constexpr std::chrono::seconds overdraw_after_stall{2}, abstain_after_stall{5}, abstain_for{2};
+constexpr std::chrono::seconds failure_returns_within{5};
 
 // Beyond the limit, for entries that were under way.
 std::int64_t limit_grace(const node_budget& b) { return std::min(b.limit / 16, most_limit_grace); }
@@ -86,6 +87,9 @@ bool room_core::admits(const node_budget& budget, std::int64_t own_bytes, std::i
 bool room_core::follow(const follower_view& in) {
   is_quorum_full_ = hands_over_ = false;
   outdone_since_.reset();
+  // Each reopening shows the size of the files, before the log's entries change it again.
+  if (in.has_failed) failing_until_ = now_ + failure_returns_within;
+  most_bytes_ = std::max(in.own_bytes, now_ < failing_until_ ? most_bytes_ : 0);
   const bool is_needed =
       !in.others_suffice || (stalled_since_ && now_ >= *stalled_since_ + overdraw_after_stall);
   const std::int64_t growth = in.leader_bytes - in.own_bytes;
@@ -102,8 +106,14 @@ bool room_core::follow(const follower_view& in) {
   } else {
     ceiling_ = tried_ = -1;
     // A receiver counts for no quorum, so a replica that has all committed entries stays one.
-    const bool is_behind = in.has_failed || (in.declines && leader_.commit > in.last);
-    begins = has_waited && is_behind && growth < std::max<std::int64_t>(allowed, 0);
+    // With failed files it stays one while it may have the last copy, unless a transfer frees
+    // space.
+    const bool is_behind = in.declines && leader_.commit > in.last;
+    const bool has_shrunk =
+        in.has_report && (in.leader_bytes < most_bytes_ || in.leader_bytes == 0);
+    const bool is_stuck =
+        in.has_failed && ((in.others_suffice && !in.has_lagging_voter) || has_shrunk);
+    begins = has_waited && (is_behind || is_stuck) && growth < std::max<std::int64_t>(allowed, 0);
   }
   track_since(blocked_since_, is_blocked_now, now_);
   if (is_blocked_now) due_ = std::min(due_, now_ + room_poll_interval);

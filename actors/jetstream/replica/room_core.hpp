@@ -39,6 +39,8 @@ public:
     bool has_failed = false;                      // its files have found no space
     bool copies = false;                          // it needs a transfer
     bool others_suffice = true;                   // the voters that are up and have room
+    bool has_lagging_voter = false;               // as the leader says
+    bool has_report = true;                       // `leader_bytes` is known
   };
 
   /// First in each turn.
@@ -73,8 +75,10 @@ private:
   raft::leader_progress leader_;
   nanos now_{}, due_ = nanos::max();
   std::optional<nanos> stalled_since_, blocked_since_, outdone_since_, relieved_since_;
-  std::int64_t ceiling_ = -1; // a transfer may fill the stream up to here, whatever the budget
-  std::int64_t tried_ = -1;   // the leader's bytes that have set the ceiling
+  std::int64_t ceiling_ = -1;   // a transfer may fill the stream up to here, whatever the budget
+  std::int64_t tried_ = -1;     // the leader's bytes that have set the ceiling
+  std::int64_t most_bytes_ = 0; // of this replica, since its files began to fail
+  nanos failing_until_ = nanos::min();
   bool is_near_limit_ = false, overdraws_ = false, is_quorum_full_ = false, hands_over_ = false;
 };
 

@@ -150,6 +150,11 @@ TEST_CASE("simulated JetStream: successors die in a handover", "[jetstream][repl
     check_seed(three_replicas, seed);
 }
 
+TEST_CASE("simulated JetStream: the last whole replica is on a full disk",
+          "[jetstream][replicas]") {
+  check_seed(three_replicas, 2911); // with g++, its leader then loses its disk
+}
+
 TEST_CASE("simulated JetStream: nodes at their limits", "[jetstream][replicas][search]") {
   using enum rare_path;
   jetstream_shape shape = three_replicas;
