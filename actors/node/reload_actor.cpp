@@ -121,30 +121,23 @@ private:
     commit_jetstream_();
   }
 
-  /// The newest go first; hubs lose about as many each.
+  /// The newest go, on whatever reactor they are.
   void close_excess() {
     const int64_t most = std::max<int64_t>(policy_->max_connections, 0);
     const int64_t open = parts_.context->sessions.load() - parts_.context->exempt_sessions();
     if (open <= most) return;
-    uint64_t left = static_cast<uint64_t>(open - most);
-    const uint64_t excess = left;
-    bool some = true;
-    while (left > 0 && some) {
-      some = false;
-      for (size_t i = 0; i < parts_.hubs.size() && left > 0; ++i) {
-        const uint64_t hubs_left = parts_.hubs.size() - i;
-        close_clients order{(left + hubs_left - 1) / hubs_left,
-                            closed_reason::max_connections_exceeded};
-        self_->request(parts_.hubs[i], hub_patience, order)
-          .receive(
-            [&](uint64_t closed) {
-              left -= std::min(closed, left);
-              some = some || closed > 0;
-            },
-            [](const caf::error&) {});
-      }
-    }
-    log::info("Closed {} connections to fall within max_connections", excess - left);
+    std::vector<client_id> ids;
+    for (const hub_handle& hub : parts_.hubs)
+      self_->request(hub, hub_patience, counted_query{})
+        .receive([&](const counted_clients& some) { ids.insert(ids.end(), some.ids.begin(), some.ids.end()); },
+                 [](const caf::error&) { log::warn("More clients than max_connections may stay: a reactor is busy"); });
+    const auto from = first_without_room(ids, most);
+    if (!from) return;
+    const close_clients order{static_cast<size_t>(open - most), closed_reason::max_connections_exceeded, *from};
+    uint64_t closed = 0;
+    for (const hub_handle& hub : parts_.hubs)
+      self_->request(hub, hub_patience, order).receive([&](uint64_t n) { closed += n; }, [](const caf::error&) {});
+    log::info("Closed {} connections to fall within max_connections", closed);
   }
 
   /// Closes the socket unless somebody takes it.

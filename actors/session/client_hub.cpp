@@ -73,6 +73,7 @@ client_hub::behavior_type client_hub::make_behavior() {
     },
     [this](const lift_rate_limits&) { return lift_limits(); },
     [this](const close_clients& what) { return close_in_order(what); },
+    [this](const counted_query&) { return counted(); },
     [this](const close_one& what) -> uint64_t {
       hub_client* c = find(what.id);
       if (c) c->close(what.reason);
@@ -434,10 +435,17 @@ caf::result<uint64_t> client_hub::close_in_order(const close_clients& what) {
   return promise;
 }
 
+counted_clients client_hub::counted() const {
+  counted_clients all;
+  for (const auto& [id, c] : clients_)
+    if (!c->closing() && !c->has_departed()) all.ids.push_back(c->report.id());
+  return all;
+}
+
 uint64_t client_hub::close_some(const close_clients& what) {
   std::vector<hub_client*> order;
   for (auto& [id, c] : clients_)
-    if (!c->closing()) order.push_back(c);
+    if (!c->closing() && c->report.id() >= what.from) order.push_back(c);
   const bool all = what.at_most == close_clients{}.at_most;
   if (all)
     for (hub_client* c : upgrading_) c->close(what.reason);

@@ -164,6 +164,7 @@ private:
   void pace_here(client_id producer, const pace_notice& notice);
   void publish_measured(routing::measured_answer& what);
   caf::result<uint64_t> lift_limits();
+  counted_clients counted() const;
   uint64_t close_some(const close_clients& what);
   caf::result<uint64_t> close_in_order(const close_clients& what);
   void count_for(account_census& census);

@@ -65,6 +65,12 @@ struct lift_rate_limits {};
 struct close_clients {
   size_t at_most = SIZE_MAX;
   closed_reason reason = closed_reason::server_shutdown;
+  client_id from{}; // older ones stay
+};
+/// Asks for the clients that count towards `max_connections`.
+struct counted_query {};
+struct counted_clients {
+  std::vector<client_id> ids;
 };
 struct close_one {
   client_id id{};
@@ -181,6 +187,7 @@ using hub_handle = caf::typed_actor<
   caf::replies_to<lift_rate_limits>::with<uint64_t>,
   // Closes many or one; answers how many were closed.
   caf::replies_to<close_clients>::with<uint64_t>,
+  caf::replies_to<counted_query>::with<counted_clients>,
   caf::replies_to<close_one>::with<uint64_t>,
   // An account may have fewer connections than before.
   caf::reacts_to<account_census_ptr>,
@@ -219,6 +226,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lame_duck_notice)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lift_rate_limits)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::measured_answer_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::close_clients)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::counted_query)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::counted_clients)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::close_one)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::account_census_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::dismiss_surplus)

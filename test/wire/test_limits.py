@@ -223,6 +223,16 @@ class LimitsReloaded(WireCase):
         c.send("PUB foo 51\r\n").expect_closed(PAYLOAD)
         old.send("SUB " + "x" * 101 + " 1\r\n").expect_closed(CONTROL_LINE)
 
+    @unittest.skipUnless(is_troupe(server_binary()), "the Go server closes any")
+    def test_max_connections_lowered_closes_the_newest_of_all_reactors(self):
+        server = self.start(config="reactors: 16\n")
+        clients = [self.client(server) for _ in range(20)]
+        server.reload("reactors: 16\nmax_connections: 3\n")
+        for c in clients[3:]:
+            c.expect_closed(CONNECTIONS)
+        for c in clients[:3]:
+            c.fence()
+
     def test_max_connections_lowered_closes_the_excess(self):
         server = self.start(config="max_connections: 5\n")
         clients = [self.client(server) for _ in range(5)]
