@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 from harness import RawClient, Server, WireCase, connect_line, free_port, msg, pub, run_binary, server_binary, wait_until
+from harness.server import wanted_reactors
 
 
 class Start(WireCase):
@@ -248,6 +249,7 @@ class Signals(WireCase):
         c.fence()
         self.assertEqual(self.raw(server).read_info()["max_payload"], 1000)
 
+    @unittest.skipIf(wanted_reactors(), "that number stands in a file")
     def test_sighup_without_a_file(self):
         server = self.start()
         server.signal(signal.SIGHUP)

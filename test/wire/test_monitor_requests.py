@@ -10,7 +10,7 @@ import socket
 import unittest
 
 from harness import WireCase
-from harness.server import free_port, is_troupe
+from harness.server import free_port, is_troupe, wanted_reactors
 
 
 class Requests(WireCase):
@@ -74,6 +74,7 @@ class Requests(WireCase):
 class Part(WireCase):
     serve = False
 
+    @unittest.skipIf(wanted_reactors(), "the server has to choose its reactors")
     def test_one_processor_of_many(self) -> None:
         mine = os.sched_getaffinity(0)
         os.sched_setaffinity(0, {min(mine)})

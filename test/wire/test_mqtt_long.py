@@ -4,7 +4,7 @@ import time
 
 from harness.mqtt import NO_RETAINED
 from harness.mqtt_cluster import OnOneNode, OnThreeNodes, brief
-from harness.server import patience
+from harness.server import patience, wanted_reactors
 
 
 class CutOff(OnThreeNodes):
@@ -33,7 +33,7 @@ class CutOff(OnThreeNodes):
 
     def configured(self, options="", more=""):
         """Each reactor has a channel, and each channel its own clock."""
-        return super().configured(options, more).replace("reactors: 2", "reactors: 1")
+        return super().configured(options, more).replace(f"reactors: {wanted_reactors() or 2}", "reactors: 1")
 
 
 class Subscriptions(OnOneNode):

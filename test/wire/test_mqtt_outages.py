@@ -4,7 +4,7 @@ from harness.leaf_case import LeafCase, leaf_port, remote
 from harness.mqtt import PUBACK, Message
 from harness.mqtt_cluster import RETAINED, Devices, Line, OnThreeNodes, block, troupe_only
 from harness.replica_case import ON
-from harness.server import patience
+from harness.server import patience, wanted_reactors
 
 IMPATIENT = 'js_api_timeout: "500ms"'
 
@@ -39,7 +39,7 @@ class Cluster(Gaps, OnThreeNodes):
     def setUp(self):
         self.begin()
         self.lead(self.keeper, RETAINED)
-        self.here.reload(ON + block(IMPATIENT) + "reactors: 2\n")
+        self.here.reload(ON + block(IMPATIENT) + f"reactors: {wanted_reactors() or 2}\n")
 
     def mend(self):
         self.cluster.start(self.keeper, self.there)

@@ -143,7 +143,8 @@ class WithAStore(Requests):
         audits, device = self.service("$JS.EVENT.ADVISORY.API"), self.asking("back/api", **login("api"))
         device.publish("$JS/API/STREAM/CREATE/B", b'{"name":"B"}', 1, props=[("response", "back/api")])
         self.assertEqual(json.loads(device.receive().payload)["config"]["name"], "B")
-        client = next_json(audits)[1]["client"]
+        # The first device of a reactor also makes the server call the API, for the session store.
+        client = next(one["client"] for one in iter(lambda: next_json(audits)[1], None) if one["subject"].endswith(".CREATE.B"))
         self.assertEqual([client[key] for key in ("acc", "user", "host", "client_type")], ["A", "api", "127.0.0.1", "mqtt"])
 
 

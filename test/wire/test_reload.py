@@ -121,7 +121,7 @@ class Refused(ReloadCase):
         path = server.config_path
         for text, why in {
             "max_payload: 50\nnonsense: 1\nmore: 2\n": f"{path}:2:1: unknown field \"nonsense\"\n{path}:3:1: unknown field \"more\"",
-            "max_payload: 50\nfoo = [1, 2": "Parse error on line 2: ",
+            "max_payload: 50\nfoo = [1, 2}": "Parse error on line 2: ",
             "max_payload: 50\ninclude gone.conf\n": "error parsing include file 'gone.conf', ",
             "max_payload: 50\nno_auth_user: me\n": 'no_auth_user: "me" present, but users/nkeys are not defined',
             "max_payload: 10MB\nmax_pending: 1MB\n": "max_payload (10485760) cannot be higher than max_pending (1048576)",

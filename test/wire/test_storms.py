@@ -75,7 +75,7 @@ class SlowLogins(WireCase):
 
 @unittest.skipUnless(not_yet.is_troupe(server_binary()), "the Go server checks passwords of clients that have left")
 class Leavers(SlowLogins):
-    config = USERS
+    config = USERS + "reactors: 2\n"  # each has a thread for logins, which begins a check before its client can leave
 
     def test_their_passwords_are_not_checked(self) -> None:
         before = self.server.cpu_seconds()
