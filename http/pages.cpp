@@ -226,10 +226,11 @@ observe::health_snapshot pages::healthz(const health_request& request) {
   if (health.status_code != 200 || request.js_server_only || request.js_enabled || request.js_enabled_only)
     return health;
   if (source_.is_removed_from_jetstream()) add_removal_health(health, request);
-  const auto writes = check_write_lanes(lane_board::report(steady_now()), request.js_meta_only);
-  if (!writes) add_stream_health(health, request, writes.error());
   const auto depth = request.consumer.empty() ? jetstream_depth::statuses : jetstream_depth::consumers;
   add_stream_health(health, request, source_.jetstream({depth, request.account, request.stream}));
+  // Last, so that the error names the cause and not one of its consequences.
+  const auto writes = check_write_lanes(lane_board::report(steady_now()), request.js_meta_only);
+  if (!writes) add_stream_health(health, request, writes.error());
   return health;
 }
 

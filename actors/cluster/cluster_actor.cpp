@@ -21,7 +21,8 @@ constexpr size_t most_routes = 1024;
 cluster_actor::cluster_actor(caf::actor_config& cfg, cluster_parts parts)
     : pinned(cfg), parts_(std::move(parts)),
       listener_(parts_.listener, "Route", std::bind_front(&cluster_actor::on_accepted, this)),
-      topology_(*this, parts_.rules->topology), timer_(timer_fired, this) {
+      topology_(*this, parts_.rules->topology), beats_(*this, home(), std::move(parts_.beats)),
+      timer_(timer_fired, this) {
   set_down_handler([this](caf::down_msg& down) { on_down(down); });
 }
 
@@ -59,6 +60,7 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
 void cluster_actor::on_exit() {
   timer_.cancel();
   listener_.close();
+  beats_.stop();
   links_.abandon();
   parts_.links = nullptr;
   parts_.roster = nullptr;
@@ -171,6 +173,16 @@ void cluster_actor::tell(link_id id, const peer_info& other) {
 void cluster_actor::rename_cluster(std::string_view name) {
   log::info("Cluster name updated to {}", name);
   changed_ = true;
+}
+
+/// A server with JetStream has the verdict of its own liveness actor.
+void cluster_actor::listen_for_beats() {
+  if (topology_.self().troupe_jetstream == "on") return beats_.stop();
+  const auto sends_beats = [](const observe::jetstream_peer& peer) {
+    return peer.is != observe::jetstream_peer::relation::nats_server;
+  };
+  if (std::ranges::any_of(parts_.roster->census()->jetstream_peers, sends_beats))
+    beats_.start(topology_.self().cluster);
 }
 
 /// A client at nats-server would read the old state of moved streams. That outlasts the option, so
@@ -307,6 +319,7 @@ void cluster_actor::arm() {
   }
   parts_.roster->set_routes(tally_routes(topology_));
   if (changed_) tell_change();
+  listen_for_beats();
   home().timers().arm(timer_,
                       std::max(std::min(topology_.deadline(), retry_listener_at_), home().now()));
 }

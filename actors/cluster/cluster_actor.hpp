@@ -21,6 +21,7 @@
 #include "actors/links/link_history.hpp"
 #include "actors/links/link_listener.hpp"
 #include "actors/links/link_set.hpp"
+#include "actors/raft/beat_listener.hpp"
 #include "actors/reactor/pinned_actor.hpp"
 #include "actors/session/cluster_view.hpp"
 #include "actors/session/link_roster.hpp"
@@ -39,6 +40,7 @@ struct cluster_parts {
   links::link_environment_ptr links;
   std::shared_ptr<link_roster> roster;
   cluster_listeners listeners;
+  raft::network_setup beats; // for the `beat_listener`
   /// Hears what clients are to be told whenever servers come or go.
   std::function<void(const cluster_view_ptr&)> on_change;
 };
@@ -103,6 +105,7 @@ private:
   caf::result<actor_report_ptr> describe();
   /// At the end of each event: tells what changed, and wakes in time for what comes next.
   void arm();
+  void listen_for_beats();
   void hide_migration_origins();
   void tell_change();
   void on_timer(nanos now);
@@ -111,6 +114,7 @@ private:
   cluster_parts parts_;
   links::link_listener listener_;
   topology_core topology_;
+  raft::beat_listener beats_;
   links::link_history history_;
   links::link_set<route_actor, route_entry> links_;
   std::map<link_id, route_address> dialing_; // until the connection is open

@@ -48,6 +48,10 @@ gateway_actor::behavior_type gateway_actor::make_behavior() {
       [this](const links::lame_duck_begins&) { mesh_.leave(); },
       [this](const links::borders_changed&) { send_borders(); },
       [this](const links::stop_links&) { stop(); },
+      [this](const routing::silent_servers_ptr& all) {
+        silent_ = *all;
+        suspect_links();
+      },
       [this](const gateway_query&) { return report(); },
       [this](const describe_query&) { return describe(); },
   };
@@ -166,6 +170,19 @@ void gateway_actor::send_borders() {
   }
 }
 
+/// All messages for a cluster take one connection, so one to a silent server has to be replaced.
+/// The verdict alone is no proof: beats come by other connections, and either side's may be stuck.
+/// If no server of the cluster is heard, the connection stays and keeps its backlog.
+void gateway_actor::suspect_links() {
+  for (auto& [id, link] : links_.all()) {
+    if (!link.is_admitted || !link.is_outbound) continue;
+    const raft::silent_server* const server = raft::find_silent(silent_, link.remote->server_name);
+    const bool is_suspected = server != nullptr && server->has_heard_neighbour;
+    if (std::exchange(link.is_suspected, is_suspected) != is_suspected)
+      links_.tell(id, suspect_gateway{is_suspected});
+  }
+}
+
 void gateway_actor::admit(link_id id) {
   gateway_entry* const link = links_.find(id);
   if (link == nullptr) return;
@@ -174,6 +191,7 @@ void gateway_actor::admit(link_id id) {
   parts_.roster->set_gateways(tally_gateways(mesh_, links_.all()));
   send_borders();
   links_.tell(id, gateway_admission{std::make_shared<const peer_info>(mesh_.self())});
+  suspect_links();
 }
 
 void gateway_actor::close(link_id id, closed_reason why, std::string_view text) {
@@ -196,6 +214,7 @@ void gateway_actor::on_down(const caf::down_msg& down) {
   const std::optional<gateway_entry> gone = links_.on_down(down);
   if (!gone) return;
   if (gone->remote) links_.note_end(*gone, gone->remote->gateway);
+  if (gone->is_suspected) mesh_.avoid_server(gone->id, *gone->remote);
   const std::string& error = gone->last->last_error;
   mesh_.on_closed(
       gone->id, error.empty() ? std::string(to_text(links::closed_reason_of(down.reason))) : error,

@@ -46,6 +46,7 @@ using gateway_handle = gateway_events::extend<
     // From the node.
     caf::reacts_to<gateway_rules_ptr>, caf::reacts_to<links::lame_duck_begins>,
     caf::reacts_to<links::borders_changed>, caf::reacts_to<links::stop_links>,
+    caf::reacts_to<routing::silent_servers_ptr>,
     // For the monitoring pages.
     caf::replies_to<gateway_query>::with<gateway_report_ptr>,
     caf::replies_to<describe_query>::with<actor_report_ptr>>;
@@ -76,6 +77,7 @@ private:
   void on_introduced(const gateway_introduced& link);
   void on_info(const gateway_info& link);
   void send_borders();
+  void suspect_links();
   void on_down(const caf::down_msg& down);
   caf::result<gateway_report_ptr> report();
   caf::result<actor_report_ptr> describe();
@@ -88,6 +90,7 @@ private:
   mesh_core mesh_;
   links::link_set<gateway_link_actor, gateway_entry> links_;
   std::map<link_id, dial_target> dialing_;
+  raft::silent_servers silent_;
   timer timer_;
   nanos started_{}, retry_listener_at_{};
   bool stopping_ = false;

@@ -83,6 +83,7 @@ public:
   nanos deadline() const { return is_open() ? heartbeat_.deadline() : handshake_ends_; }
   void on_deadline(nanos now);
   void on_life_sign() { heartbeat_.on_input(); }
+  void set_suspected(bool is_suspected, nanos now) { heartbeat_.set_suspected(is_suspected, now); }
 
   bool is_outbound() const { return target_.has_value(); }
   /// The first INFO of the other end.

@@ -58,6 +58,10 @@ struct gateway_admission {
 struct send_gateway_info {
   peer_info_ptr info;
 };
+/// The other server counts as silent, or no longer. The connection then has to prove that it works.
+struct suspect_gateway {
+  bool is_suspected = false;
+};
 
 class gateway_protocol final : public links::core_protocol<gateway_protocol>, private gateway_port {
 public:
@@ -75,6 +79,7 @@ public:
   void on(const gateway_rules_ptr& rules);
   void on(const links::set_border& order);
   void on(const send_gateway_info& order) { core_.send_info(*order.info); }
+  void on(const suspect_gateway& order) { core_.set_suspected(order.is_suspected, now()); }
 
 private:
   friend core_protocol;
@@ -121,7 +126,7 @@ private:
 
 using gateway_link_actor =
     links::link_actor<gateway_protocol, links::login_checked, gateway_admission, gateway_rules_ptr,
-                      send_gateway_info, links::set_border>;
+                      send_gateway_info, suspect_gateway, links::set_border>;
 
 } // namespace troupe::gateway
 
@@ -131,3 +136,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::gateway::gateway_info)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::gateway::gateway_pong)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::gateway::gateway_admission)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::gateway::send_gateway_info)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::gateway::suspect_gateway)

@@ -19,6 +19,7 @@ struct gateway_entry : links::supervised_link {
   bool is_outbound = false;
   peer_info_ptr remote; // from its introduction on
   bool is_admitted = false;
+  bool is_suspected = false;
   api_border border = api_border::open;
 };
 

@@ -167,6 +167,7 @@ void mesh_core::on_pong(link_id link) {
   remote->state = phase::confirmed;
   remote->attempts = 0;
   remote->untried.clear();
+  remote->avoided.clear();
   // Clusters that connected before this one was reachable may never have heard of it.
   for (const auto& [inbound, cluster] : inbound_)
     if (cluster != remote->name) port_.send_info(inbound, gossip_about(*remote));
@@ -222,6 +223,13 @@ void mesh_core::update_route_gossip() {
 
 // -- dialing --------------------------------------------------------------------------------------
 
+void mesh_core::avoid_server(link_id link, const peer_info& server) {
+  remote_cluster* const remote = dialed_by(link);
+  if (remote == nullptr) return;
+  remote->avoided = {remote->dialed};
+  add_urls(remote->avoided, {server.gateway_url});
+}
+
 void mesh_core::on_closed(link_id link, std::string_view why, nanos now) {
   inbound_.erase(link);
   remote_cluster* const remote = dialed_by(link);
@@ -268,7 +276,12 @@ void mesh_core::dial_next(remote_cluster& remote, nanos now) {
   }
   remote.due = nanos::max();
   if (remote.untried.empty()) return;
-  std::swap(remote.untried[port_.random(remote.untried.size())], remote.untried.back());
+  const auto avoided = std::ranges::stable_partition(remote.untried, [&](const route_address& one) {
+    return !remote.avoided.contains(one.address);
+  });
+  const size_t wanted = remote.untried.size() - avoided.size();
+  std::swap(remote.untried[port_.random(wanted > 0 ? wanted : remote.untried.size())],
+            remote.untried.back());
   route_address to = std::move(remote.untried.back());
   remote.untried.pop_back();
   if (to.user.empty() && to.pass.empty()) {
@@ -276,6 +289,7 @@ void mesh_core::dial_next(remote_cluster& remote, nanos now) {
     to.pass = settings_.pass;
   }
   remote.state = phase::dialing;
+  remote.dialed = to.address;
   remote.last_dial = now;
   remote.link = port_.dial(remote, to);
 }

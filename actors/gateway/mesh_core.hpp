@@ -52,6 +52,8 @@ struct remote_cluster {
   std::vector<route_address> listed;  // in the configuration
   std::set<std::string> discovered;   // host:port
   std::vector<route_address> untried; // in this attempt
+  std::string dialed;                 // the address of `link`
+  std::set<std::string> avoided;      // of a silent server; they are dialed last
   phase state = phase::waiting;
   link_id link{}; // unless waiting
   nanos due{}, last_dial{}, lost_at{};
@@ -105,6 +107,8 @@ public:
   void on_route_gossip(const peer_info& info, nanos now) { discover(info, now); }
   /// The first PONG proves that the login was accepted.
   void on_pong(link_id link);
+  /// Before `on_closed`: the connection's server is silent, so the next one goes to another.
+  void avoid_server(link_id link, const peer_info& server);
   void on_closed(link_id link, std::string_view why, nanos now);
 
   nanos deadline() const;

@@ -1,6 +1,7 @@
 #include "actors/links/delivery_core.hpp"
 
 #include <algorithm>
+#include <compare>
 #include <tuple>
 
 #include "actors/routing/handover_order.hpp"
@@ -20,9 +21,23 @@ queue_rank rank_of(source_kind of) {
   return of == source_kind::gateway ? queue_rank::gateway : queue_rank::leaf_node;
 }
 
+/// A member at a silent server comes after all others. If there are no others it gets the message
+/// all the same, since the server may only have paused.
+struct claim_standing {
+  bool is_silent = true;
+  queue_rank rank = queue_rank::none;
+  auto operator<=>(const claim_standing&) const = default;
+};
+
 bool is_within(const reach& how, const interest_source& source) {
   return (how.receivers & kinds(source.kind)) != 0
          && (how.origin == nullptr || how.origin != source.origin.get());
+}
+
+claim_standing standing_of_claim(const reach& how, const interest_source& source) {
+  const server_link* const link = source.owner != nullptr ? source.owner->link : nullptr;
+  return {link != nullptr && link->is_silent(),
+          is_within(how, source) ? rank_of(source.kind) : queue_rank::passed_on};
 }
 
 bool is_named(const reach& how, std::string_view group) {
@@ -155,14 +170,15 @@ bool delivery_core::pick_for_handover(const routing::queue_match& group,
   if (!named && (!how.all_handover_groups || how.hops > 0)) return how.hops == 0;
   if (is_guess && has_real_handover_group(found)) return true;
   const interest_source* chosen = nullptr;
-  std::tuple<queue_rank, unsigned, uint64_t> best{queue_rank::none, 0, 0};
+  std::tuple<claim_standing, unsigned, uint64_t> best{claim_standing{}, 0, 0};
   bool holds = how.hops == 0;
   for (const routing::subscription* indexed : group.members)
     for (const claim& c : interest_.filter_of(*indexed).claims) {
-      const queue_rank rank = is_within(how, *c.by) ? rank_of(c.by->kind) : queue_rank::passed_on;
+      const claim_standing standing = standing_of_claim(how, *c.by);
+      const queue_rank rank = standing.rank;
       const bool is_reactor = c.by->kind == source_kind::reactor;
       const decltype(best) order{
-          rank, is_reactor ? routing::turn_of(c.by->reactor, home_) : max_reactors, ~c.grown};
+          standing, is_reactor ? routing::turn_of(c.by->reactor, home_) : max_reactors, ~c.grown};
       if (order >= best) continue;
       if (rank == queue_rank::passed_on && (!named || is_guess || how.hops >= max_queue_hops))
         continue;
@@ -177,7 +193,7 @@ bool delivery_core::pick_for_handover(const routing::queue_match& group,
       chosen = c.by;
     }
   if (chosen == nullptr) return holds;
-  const bool is_passed_on = std::get<queue_rank>(best) == queue_rank::passed_on;
+  const bool is_passed_on = std::get<claim_standing>(best).rank == queue_rank::passed_on;
   target_of(*chosen, static_cast<uint8_t>(how.hops + (is_passed_on ? 1 : 0)))
       .queues.push_back(group.name);
   return holds && !is_passed_on;
@@ -188,17 +204,18 @@ bool delivery_core::pick_for_handover(const routing::queue_match& group,
 bool delivery_core::pick(const routing::queue_match& group, const routing::match_result& found,
                          std::string_view subject, const reach& how, bool may_pass_on) {
   const interest_source* chosen = nullptr;
-  queue_rank best = queue_rank::none;
+  claim_standing best;
   uint64_t weight = 0;
   for (const routing::subscription* indexed : group.members)
     for (const claim& c : interest_.filter_of(*indexed).claims) {
-      const queue_rank rank = is_within(how, *c.by) ? rank_of(c.by->kind) : queue_rank::passed_on;
-      if (rank > best || !is_usable(*c.by, subject, group.name, how)) continue;
+      const claim_standing standing = standing_of_claim(how, *c.by);
+      const queue_rank rank = standing.rank;
+      if (standing > best || !is_usable(*c.by, subject, group.name, how)) continue;
       if (rank == queue_rank::passed_on && !may_pass_on) continue;
       if ((rank == queue_rank::passed_on || how.hops > 0) && !takes_passed_on(*c.by, found, how))
         continue;
-      if (chosen == nullptr || rank < best) {
-        best = rank;
+      if (chosen == nullptr || standing < best) {
+        best = standing;
         weight = c.weight;
         chosen = c.by;
       } else if (rank == queue_rank::gateway) {
@@ -209,7 +226,7 @@ bool delivery_core::pick(const routing::queue_match& group, const routing::match
       }
     }
   if (chosen == nullptr) return false;
-  const auto hops = static_cast<uint8_t>(how.hops + (best == queue_rank::passed_on ? 1 : 0));
+  const auto hops = static_cast<uint8_t>(how.hops + (best.rank == queue_rank::passed_on ? 1 : 0));
   target_of(*chosen, hops).queues.push_back(group.name);
   return true;
 }

@@ -33,6 +33,7 @@ directory_actor::behavior_type directory_actor::make_behavior() {
         if (link_proxy* const proxy = proxy_of(what.link)) proxy->on_progress();
       },
       [this](const link_detached& what) { put_off(what); },
+      [this](const routing::silent_servers_ptr& all) { directory_->set_silent(all); },
       [this](const interest_slice& wanted) {
         return std::make_shared<interest_report>(report(wanted));
       },

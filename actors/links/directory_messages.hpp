@@ -19,6 +19,7 @@
 #include "actors/links/socket_settings.hpp"
 #include "actors/reactor/outbox.hpp"
 #include "actors/routing/account_actor.hpp"
+#include "actors/routing/silent_servers.hpp"
 #include "actors/session/session_messages.hpp"
 
 namespace troupe::links {
@@ -137,6 +138,7 @@ using directory_handle = routing::account_watcher::extend<
     caf::reacts_to<link_attached_ptr>, caf::reacts_to<link_input_ptr>, caf::reacts_to<link_limited>,
     caf::reacts_to<link_restricted_ptr>, caf::reacts_to<interest_repeated>,
     caf::reacts_to<link_fence>, caf::reacts_to<link_drained>, caf::reacts_to<link_detached>,
+    caf::reacts_to<routing::silent_servers_ptr>,
     // For the monitoring pages.
     caf::replies_to<interest_slice>::with<interest_report_ptr>,
     caf::replies_to<describe_query>::with<actor_report_ptr>>;

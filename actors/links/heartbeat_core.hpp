@@ -32,12 +32,20 @@ public:
   /// One was sent for another reason.
   void on_ping_sent(nanos now) { sent_ = now; }
 
+  /// While the other end is suspected, a second without input makes the link stale.
+  void set_suspected(bool is_suspected, nanos now) {
+    if (std::exchange(is_suspected_, is_suspected) == is_suspected) return;
+    unanswered_ = 0;
+    next_ = is_suspected ? now : now + interval_;
+  }
+
   nanos deadline() const { return next_; }
   step on_deadline(nanos now) {
     if (now < next_) return step::wait;
-    next_ = now + interval_;
+    next_ = now + (is_suspected_ ? std::min(interval_, suspect_interval) : interval_);
     if (std::exchange(heard_, false)) unanswered_ = 0;
-    if (unanswered_ == max_unanswered_) return step::stale;
+    if (unanswered_ == (is_suspected_ ? max_unanswered_of_suspect : max_unanswered_))
+      return step::stale;
     ++unanswered_;
     sent_ = now;
     return step::ping;
@@ -46,10 +54,14 @@ public:
   nanos round_trip() const { return round_trip_; }
 
 private:
+  static constexpr nanos suspect_interval = std::chrono::milliseconds(500);
+  static constexpr int64_t max_unanswered_of_suspect = 2;
+
   nanos interval_;
   int64_t max_unanswered_;
   int64_t unanswered_ = 0;
   bool heard_ = false; // since the last deadline
+  bool is_suspected_ = false;
   nanos next_ = nanos::max(), sent_{}, round_trip_{};
 };
 

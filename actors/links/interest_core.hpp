@@ -152,10 +152,10 @@ public:
     std::memcpy(&id, indexed.sid().data(), sizeof id);
     return filters_[id];
   }
-  /// Changes with claims, members and their permissions, and when a result of `match` may be
-  /// reused.
+  /// Changes with claims, members, their permissions and their silence, and when a result of
+  /// `match` may be reused.
   uint64_t version() const { return changes_ + index_.epoch(); }
-  void on_permissions_changed() { ++changes_; }
+  void on_links_changed() { ++changes_; }
   const wanted_filter& filter_at(uint32_t id) const { return filters_[id]; }
   /// Whether a filter that matches was claimed after `since`, so that gateways may not know it yet.
   bool is_fresh(std::string_view subject, nanos since);

@@ -9,6 +9,7 @@
 #include "actors/links/link_shard.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/account_actor.hpp"
+#include "actors/routing/exchange.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/line_word.hpp"
@@ -82,6 +83,7 @@ link_directory::~link_directory() {
 void link_directory::add(server_link& link, link_role role) {
   remove(link);
   link.role_ = std::move(role);
+  mark_if_silent(link);
   const link_role& added = link.role_;
   do
     last_number_ = (last_number_ + 1) & link_number_mask;
@@ -126,6 +128,23 @@ void link_directory::for_each_shard(const remote_server& server,
   } else if (const auto it = accounts_.find(server.role().account); it != accounts_.end()) {
     visit(*it->second.shard);
   }
+}
+
+/// A leaf node's name is its own choice, and need not be unique.
+void link_directory::mark_if_silent(server_link& link) const {
+  link.is_silent_ = !is_leaf_connection(link.role().kind)
+                    && raft::find_silent(*silent_, link.role().name) != nullptr;
+}
+
+void link_directory::set_silent(routing::silent_servers_ptr all) {
+  silent_ = std::move(all);
+  for (const auto& server : spanning_)
+    for (server_link* const link : server->links)
+      mark_if_silent(*link);
+  for (const auto& [name, entry] : accounts_)
+    entry.shard->interest().on_links_changed();
+  if (routing::exchange* const own = context_.accounts->exchange_of(context_.home->index()))
+    own->set_silent(silent_);
 }
 
 // -- accounts -------------------------------------------------------------------------------------
@@ -267,7 +286,7 @@ void link_directory::restrict(server_link& link, const std::function<void()>& ch
     if (passes != *before++) shard.interest().tell(who, filter, passes);
   });
   for_each_shard(server, [&](link_shard& shard) {
-    shard.interest().on_permissions_changed();
+    shard.interest().on_links_changed();
     const member* const who = shard.find_member(server);
     if (who == nullptr || who->told_by != &link) return;
     for (const auto& [origin, source] : who->sources)

@@ -12,6 +12,7 @@
 
 #include "actors/links/server_link.hpp"
 #include "actors/routing/account.hpp"
+#include "actors/routing/silent_servers.hpp"
 #include "protocol/peer/parser.hpp"
 
 namespace troupe::links {
@@ -67,6 +68,9 @@ public:
   /// A consumer makes a producer behind a link wait, or go on.
   void pace(client_id producer, const pace_notice& notice);
 
+  /// Marks the routes and gateways to these servers as silent, and no others.
+  void set_silent(routing::silent_servers_ptr all);
+
   /// Runs `change`, which alters what the link `may_announce`, and sends the difference. Of the
   /// interest that came by the link only that stays which `keeps` accepts.
   void restrict(server_link& link, const std::function<void()>& change, const filter_test& keeps);
@@ -93,6 +97,7 @@ private:
     link_shard* shard = nullptr;
   };
 
+  void mark_if_silent(server_link& link) const;
   link_shard* find_shard(std::string_view account, bool may_announce_it);
   link_shard& add_account(const routing::account_ptr& account);
   void dismiss(account_entry& entry);
@@ -106,6 +111,7 @@ private:
   std::map<std::string, account_entry, std::less<>> accounts_;
   std::map<uint32_t, std::unique_ptr<directory_entry>> links_; // by their numbers
   std::vector<std::shared_ptr<remote_server>> spanning_;       // those that carry all accounts
+  routing::silent_servers_ptr silent_ = std::make_shared<const raft::silent_servers>();
   uint32_t last_number_ = 0;
   size_t unsettled_ = 0;          // link shards
   size_t announced_accounts_ = 0; // made for other servers, before any of their users was here

@@ -73,6 +73,7 @@ bool link_pacing::on_progress(const socket_state& socket, nanos now) {
     full_.reset();
     return socket.pending <= socket.max_backlog;
   }
+  if (is_silent_too_long(socket)) return false;
   if (!socket_.is_active()) return true;
   if (socket_.deadline() <= now) {
     policy_ = port_.policy();
@@ -80,6 +81,12 @@ bool link_pacing::on_progress(const socket_state& socket, nanos now) {
   }
   socket_.settle(terms(is_full(socket)), socket.pending);
   return is_fast_enough(socket, now);
+}
+
+bool link_pacing::is_silent_too_long(const socket_state& socket) {
+  constexpr nanos default_write_deadline = std::chrono::seconds(10);
+  return socket.pending > waiting_backlog && socket.silent_for >= longest_silence
+         && socket.write_deadline >= nanos{} && socket.write_deadline <= default_write_deadline;
 }
 
 /// The bytes that a stalled publisher sends in `time`: a read for each longest stall, or a message

@@ -3,7 +3,7 @@
 // The socket is a reader like a client, with a max_pending of 64 MiB, but hurried publishers cannot
 // outrun it: they wait as nats-server stalls them, and at the link's `max_backlog` they stop. So no
 // message is dropped. A link that stops them for `write_deadline`, and meanwhile takes less than a
-// stalled publisher sends, has to be closed.
+// stalled publisher sends, has to be closed. So has a link to a silent server, but sooner.
 //
 // Pure: messages, signals, the backlog and the time come in, calls on the port go out.
 #pragma once
@@ -23,6 +23,8 @@ public:
   static constexpr int64_t max_pending = int64_t{64} * 1024 * 1024;
   /// Publishers wait from this backlog on.
   static constexpr int64_t waiting_backlog = max_pending / 4 * 3;
+  /// They wait no longer for a silent server, unless `write_deadline` was raised.
+  static constexpr nanos longest_silence = std::chrono::seconds(4);
 
   struct socket_state {
     int64_t pending = 0;
@@ -30,6 +32,7 @@ public:
     int64_t max_backlog = max_pending;
     nanos write_deadline{};
     bool holds_nobody = false; // it is too slow at `max_backlog` instead
+    nanos silent_for{};        // its server counts as silent, and it has taken nothing for so long
   };
 
   /// `link`: not 0, and no other link's.
@@ -65,6 +68,7 @@ private:
 
   reader_terms terms(bool is_full) const;
   bool is_full(const socket_state& socket) const;
+  static bool is_silent_too_long(const socket_state& socket);
   int64_t stalled_bytes(nanos time) const;
   bool is_fast_enough(const socket_state& socket, nanos now);
 

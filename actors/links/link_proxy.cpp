@@ -271,8 +271,14 @@ config::slow_consumer_policy link_proxy::policy() const {
 }
 
 link_pacing::socket_state link_proxy::socket_state() const {
-  return {backlog(), gauges_->taken.load(std::memory_order_relaxed),
-          static_cast<int64_t>(limits_.max_backlog), limits_.write_deadline, limits_.holds_nobody};
+  const nanos silent_for =
+      is_silent() ? home_.now() - gauges_->moved_at.load(std::memory_order_relaxed) : nanos{};
+  return {backlog(),
+          gauges_->taken.load(std::memory_order_relaxed),
+          static_cast<int64_t>(limits_.max_backlog),
+          limits_.write_deadline,
+          limits_.holds_nobody,
+          silent_for};
 }
 
 void link_proxy::on_progress() {

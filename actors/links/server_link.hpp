@@ -100,6 +100,8 @@ public:
   /// Whether a message from the other server may have its trace published to this subject.
   virtual bool may_trace_to(std::string_view /*subject*/) { return true; }
   bool is_restricted() const { return is_restricted_; }
+  /// Returns whether the failure detector counts the other server as silent.
+  bool is_silent() const { return is_silent_; }
 
   /// For services that a leaf node asks: its account and name.
   routing::requester_text describe_requester(const routing::requester_view& how) const override;
@@ -120,6 +122,7 @@ protected:
   uint64_t publisher_ = 0; // of the message that is being read, if the other server has named it
   haste haste_ = haste::none;
   bool is_restricted_ = false;
+  bool is_silent_ = false; // set by the directory
 
 private:
   friend class link_directory;

@@ -346,7 +346,12 @@ observe::health_snapshot monitor_bridge::health(const http::health_request& q) {
   if (node_.context().lame_duck.load()) // the listener is closed
     return unhealthy(500, "error", "CONNECTION",
                      "failed to be ready for connections after 1ms: server", q.details);
-  if (q.js_enabled || q.js_enabled_only || !q.js_server_only) // all but the readiness probe
+  const bool is_readiness = q.js_server_only && !q.js_enabled && !q.js_enabled_only;
+  if (is_readiness && node_.jetstream_stands_aside())
+    return unhealthy(503, "unavailable", "JETSTREAM",
+                     "JetStream is unfit on this server, and another one can serve its clients",
+                     q.details);
+  if (!is_readiness)
     if (const std::string why = node_.jetstream_log_failure(); !why.empty())
       return unhealthy(503, "unavailable", "JETSTREAM",
                        "JetStream needs a restart, since its log has failed: " + why, q.details);

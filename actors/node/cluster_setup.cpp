@@ -190,6 +190,8 @@ void cluster_service::open(reactor& home, const std::shared_ptr<node_context>& n
   parts.links = std::move(links);
   parts.roster = std::shared_ptr<link_roster>(node, &node->roster);
   parts.listeners = std::move(listeners);
+  parts.beats.system_account = node->accounts->find(node->policy()->system_account);
+  parts.beats.on_silent = [roster = parts.roster](const auto& all) { roster->tell_silent(all); };
   parts.on_change = [node, hubs = std::move(hubs)](const cluster_view_ptr& view) {
     node->publish(view);
     for (const hub_handle& hub : hubs)

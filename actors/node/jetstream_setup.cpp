@@ -155,6 +155,9 @@ make_cluster_tools(const jetstream_service::environment& env,
   network.check_reluctance = [own = std::move(network.check_reluctance), cut_off = tools->cut_off] {
     return own() | cut_off->advance(steady_now()) << 16U;
   };
+  network.on_silent = [context = env.context](const auto& all) {
+    context->roster.tell_silent(all);
+  };
   network.on_failure = env.on_failure;
   tools->network = std::make_shared<raft::raft_network>(std::move(network));
   return tools;
@@ -483,6 +486,12 @@ std::string jetstream_service::log_failure() const {
   const auto now = running();
   if (!now || now->finishing || !now->parts.storage->log) return {};
   return now->parts.storage->log->health().failure;
+}
+
+bool jetstream_service::stands_aside() const {
+  const auto now = running();
+  return now && !now->finishing && now->parts.tools->cluster
+         && now->parts.tools->cluster->network->stands_aside();
 }
 
 std::shared_ptr<jetstream::usage_meter> jetstream_service::usage() const {

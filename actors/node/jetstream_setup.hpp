@@ -41,7 +41,7 @@ public:
     std::shared_ptr<node_context> context;
     std::vector<hub_handle> hubs;
     std::weak_ptr<operator_accounts> operators;
-    /// The transport of replication has failed; any thread.
+    /// The transport or the log of replication has failed, so the node has to stop. Any thread.
     std::function<void(std::string)> on_failure{};
     jetstream::tenant_factory make_tenant{};
   };
@@ -72,6 +72,8 @@ public:
   bool is_removed() const { return *is_removed_; }
   /// Empty unless the log of the replicas has failed, which only a restart repairs.
   std::string log_failure() const;
+  /// Returns whether this node is unfit while a peer is up that can serve its clients.
+  bool stands_aside() const;
   /// Of the server's limits; nullptr without JetStream.
   std::shared_ptr<jetstream::usage_meter> usage() const;
 

@@ -74,6 +74,11 @@ void link_services::open(driver_pool& reactors, const std::shared_ptr<node_conte
     if (routes) caf::anon_send(routes->handle(), links::borders_changed{});
     if (gateways) caf::anon_send(gateways->handle(), links::borders_changed{});
   });
+  node->roster.watch_silent([this](const routing::silent_servers_ptr& all) {
+    for (const links::directory_handle& directory : directories.handles())
+      caf::anon_send(directory, all);
+    if (gateways) caf::anon_send(gateways->handle(), all);
+  });
 }
 
 std::vector<std::pair<caf::actor, std::string>> link_services::actors() const {

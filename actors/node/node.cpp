@@ -489,7 +489,7 @@ result<void> node::start(const std::function<void()>& before_clients,
   p_->serve_traces();
   p_->renewals->open(p_->hubs, p_->context);
   p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators,
-                        [p = p_.get()](std::string why) { caf::anon_send(p->root, reactor_failed{0, std::move(why)}); },
+                        [p = p_.get()](std::string why) { caf::anon_send(p->root, replication_failed{std::move(why)}); },
                         p_->mqtt->tenant_factory()});
   p_->links.open(*p_->drivers, p_->context, p_->hubs, *p_->shards);
 

@@ -115,6 +115,7 @@ public:
   result<observe::leaf_snapshot> leafs(observe::routed_interest what);
   bool is_removed_from_jetstream() const;
   std::string jetstream_log_failure() const;
+  bool jetstream_stands_aside() const;
   /// nullptr: the node is in no JetStream cluster.
   std::shared_ptr<jetstream::migration_node> migration() const;
   /// nullptr without JetStream.

@@ -60,6 +60,7 @@ node_actor::behavior_type node_actor::make_behavior() {
     [this](const reactor_failed& what) {
       fail("Reactor " + std::to_string(what.reactor) + " failed: " + what.why);
     },
+    [this](const replication_failed& what) { fail(what.why); },
     [this](const listener_moved& what) { return move_listener(what.socket); },
     [this](const reload_request&) { return reload(); },
     [this](const lame_duck_step&) { lame_duck_tick(); },

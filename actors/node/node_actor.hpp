@@ -49,6 +49,10 @@ struct reactor_failed {
   reactor_index reactor;
   std::string why;
 };
+/// The Raft log or its transport has failed. `why` is a whole sentence.
+struct replication_failed {
+  std::string why;
+};
 /// A reload opened a socket that clients come through from now on. Answered when the one before is
 /// closed.
 struct listener_moved {
@@ -66,6 +70,7 @@ using node_handle = caf::typed_actor<
   caf::reacts_to<account_started>,
   caf::reacts_to<account_ending>,
   caf::reacts_to<reactor_failed>,
+  caf::reacts_to<replication_failed>,
   caf::reacts_to<listener_moved>,
   // As SIGHUP, but whoever asks hears how it went.
   caf::replies_to<reload_request>::with<reload_answer>,
@@ -205,6 +210,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::signal_event)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::account_started)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::account_ending)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::reactor_failed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::replication_failed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::listener_moved)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lame_duck_step)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::end_announced)

@@ -98,6 +98,8 @@ bool node::is_removed_from_jetstream() const { return p_->jetstream->is_removed(
 
 std::string node::jetstream_log_failure() const { return p_->jetstream->log_failure(); }
 
+bool node::jetstream_stands_aside() const { return p_->jetstream->stands_aside(); }
+
 std::chrono::nanoseconds node::longest_turn(unsigned reactor) const {
   return p_->drivers->at(static_cast<reactor_index>(reactor)).longest_turn();
 }

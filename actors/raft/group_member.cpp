@@ -26,8 +26,9 @@ core_setup core_setup_of(member_setup& setup, std::function<void()> wake) {
   core.first.members = std::move(setup.first_members);
   core.first.is_in_doubt = !setup.is_sound;
   core.preferred_leader = setup.preferred_leader;
-  core.is_up = [port = setup.port](node_id node) {
-    return node == port->self() ? port->is_fit() : port->is_up(node);
+  core.is_up = [port = setup.port, has_log = core.has_log](node_id node) {
+    if (node == port->self()) return port->is_fit() || (!has_log && port->has_sick_disk());
+    return has_log ? port->is_up(node) : port->is_reachable(node);
   };
   core.load = [port = setup.port](node_id node) { return port->load(node); };
   core.budgets.memory = setup.port->memory();

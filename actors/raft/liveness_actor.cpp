@@ -117,6 +117,7 @@ void liveness_actor::open() {
 void liveness_actor::close() {
   timer_.cancel();
   cluster_clock::of_process().set(clock_trust::system);
+  silence_.update({}, network_->setup);
   if (is_open_) {
     beat last = core_.own();
     last.is_leaving = true;
@@ -201,21 +202,29 @@ void liveness_actor::check_clock() {
 }
 
 void liveness_actor::check_fitness() {
-  const std::string reason = reason_for_unfitness();
-  if (reason.empty() == core_.own().is_fit) return;
-  if (reason.empty()) log::info("JetStream cluster: this node is fit again");
-  else
+  const network_setup& setup = network_->setup;
+  const log_health health = setup.check_log ? setup.check_log() : log_health{};
+  const auto [found, reason] = examine(health);
+  const bool was_fit = core_.own().is_fit;
+  core_.set_fitness(found);
+  if (!was_fit && core_.own().is_fit) log::info("JetStream cluster: this node is fit again");
+  if (was_fit && !core_.own().is_fit)
     log::warn("JetStream cluster: this node is unfit, and its peers count it as down: {}", reason);
-  core_.set_fit(reason.empty());
+  // A server that is alone has no use for its log.
+  const bool is_in_cluster = core_.own().facts.domain != domain_id{} || !core_.peers().empty();
+  if (health.needs_restart && is_in_cluster && setup.on_failure
+      && !std::exchange(has_given_up_, true))
+    setup.on_failure("JetStream needs a restart, since its log has failed: " + health.failure);
 }
 
-std::string liveness_actor::reason_for_unfitness() const {
-  const log_health health = network_->setup.check_log ? network_->setup.check_log() : log_health{};
-  if (!health.failure.empty()) return "its log has failed: " + health.failure;
-  if (health.busy_for >= longest_standstill) return "a write to its log has taken 5 s";
+std::pair<fitness, std::string> liveness_actor::examine(const log_health& health) const {
   for (std::size_t port = 0; port < ports_.size(); ++port)
-    if (is_stalled(port)) return "reactor " + std::to_string(port) + " has not turned for 5 s";
-  return {};
+    if (is_stalled(port))
+      return {fitness::stalled, "reactor " + std::to_string(port) + " has not turned for 5 s"};
+  if (!health.failure.empty()) return {fitness::sick_disk, "its log has failed: " + health.failure};
+  if (health.busy_for >= longest_standstill)
+    return {fitness::sick_disk, "a write to its log has taken 5 s"};
+  return {health.busy_for * 2 >= longest_standstill ? fitness::late_disk : fitness::fit, {}};
 }
 
 bool liveness_actor::is_stalled(std::size_t port) const {
@@ -237,7 +246,11 @@ void liveness_actor::apply_effects(bool is_tick) {
   log_liveness(effects);
   for (const std::string& name : effects.duplicates)
     report_duplicate_node(name);
-  if (is_tick || effects.has_changed) tell_ports(is_tick, effects.has_changed);
+  if (is_tick || effects.has_changed) {
+    // Routing first: the groups' next messages then avoid a silent server.
+    silence_.update(core_.silent_peers(), network_->setup);
+    tell_ports(is_tick, effects.has_changed);
+  }
   if (effects.must_beat && !std::exchange(is_beat_due_, true)) bus_.wake();
 }
 
@@ -245,6 +258,9 @@ void liveness_actor::tell_ports(bool is_tick, bool has_changed) {
   const auto view = std::make_shared<network_view>();
   view->domain = core_.own().facts.domain;
   view->is_fit = core_.own().is_fit;
+  view->has_sick_disk = core_.own_fitness() == fitness::sick_disk;
+  view->stands_aside = core_.stands_aside();
+  network_->stands_aside = view->stands_aside;
   view->is_tick = is_tick;
   view->has_changed = has_changed;
   for (const auto& [node, known] : core_.peers()) {

@@ -1,5 +1,6 @@
 // Carries `liveness_core`: publishes and reads beats, watches the routes to peers and this node's
-// fitness, and tells the ports. Also carries `clock_core`, and sets the `cluster_clock`.
+// fitness, and tells the ports and routing. Also carries `clock_core`, and sets the
+// `cluster_clock`.
 //
 // It begins when all ports have subscribed, so a peer that hears this node can reach each lane. The
 // ports learn of a peer before the beat leaves that tells the peer so.
@@ -11,11 +12,13 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/raft/clock_core.hpp"
 #include "actors/raft/liveness_core.hpp"
 #include "actors/raft/port_actor.hpp"
+#include "actors/raft/silence_report.hpp"
 
 namespace troupe::raft {
 
@@ -51,7 +54,8 @@ private:
   void on_tick();
   void check_fitness();
   void check_clock();
-  std::string reason_for_unfitness() const;
+  /// Returns the node's fitness, and the reason if it is not fit.
+  std::pair<fitness, std::string> examine(const log_health& health) const;
   bool is_stalled(std::size_t port) const;
   beat with_marks(const beat& own) const;
   bool has_route_to(node_id node) const;
@@ -63,12 +67,14 @@ private:
   const std::string beat_subject_;
   raft_bus bus_;
   liveness_core core_;
+  silence_report silence_;
   clock_core clocks_{network_->setup.self, network_->start, network_->setup.voters};
   std::map<node_id, std::shared_ptr<peer_gauges>> gauges_;
   std::vector<std::uint64_t> sent_ticks_; // by port
   timer timer_;
   std::size_t open_ports_ = 0;
   bool is_open_ = false, is_beat_due_ = false, have_routes_changed_ = false;
+  bool has_given_up_ = false; // because of the log
 };
 
 } // namespace troupe::raft

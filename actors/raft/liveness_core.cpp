@@ -43,9 +43,32 @@ void liveness_core::set_facts(node_facts facts) {
   own_.facts = std::move(facts);
 }
 
-void liveness_core::set_fit(bool is_fit) {
-  if (std::exchange(own_.is_fit, is_fit) != is_fit)
-    effects_.must_beat = effects_.has_changed = true;
+void liveness_core::set_fitness(fitness own) {
+  if (std::exchange(fitness_, own) == own) return;
+  const bool was_fit = std::exchange(own_.is_fit, own <= fitness::late_disk);
+  own_.has_sick_disk = own == fitness::late_disk || own == fitness::sick_disk;
+  effects_.must_beat = true;
+  if (!was_fit || !own_.is_fit) effects_.has_changed = true;
+}
+
+bool liveness_core::stands_aside() const {
+  return !own_.is_fit && std::ranges::any_of(peers_, [this](const auto& one) {
+    return one.second.state.is_up && !one.second.has_sick_disk
+           && is_in_own_domain(one.second.state.facts);
+  });
+}
+
+silent_servers liveness_core::silent_peers() const {
+  silent_servers all;
+  for (const auto& [id, known] : peers_) {
+    if (!known.was_reachable || known.has_left || known.state.is_reachable()) continue;
+    const auto is_heard_neighbour = [of = &known](const auto& other) {
+      return &other.second != of && other.second.is_heard
+             && other.second.state.facts.cluster == of->state.facts.cluster;
+    };
+    all.push_back({id, known.state.facts.name, std::ranges::any_of(peers_, is_heard_neighbour)});
+  }
+  return all;
 }
 
 bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanoseconds now) {
@@ -70,10 +93,13 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
   known.state.facts = from.facts;
   known.state.level = from.level;
   known.state.release = from.release;
-  const bool hears_us = std::ranges::find(from.hears, own_.start) != from.hears.end();
+  const bool hears_us = role_ == liveness_role::listener
+                        || std::ranges::find(from.hears, own_.start) != from.hears.end();
   if (known.hears_us && !hears_us) effects_.must_beat = true;
   known.hears_us = hears_us;
   known.is_fit = from.is_fit;
+  if (std::exchange(known.has_sick_disk, from.has_sick_disk) != from.has_sick_disk && !own_.is_fit)
+    effects_.has_changed = true;
   known.has_route = has_route;
   known.has_left = from.is_leaving;
   if (from.is_leaving) known.is_heard = false;
@@ -148,6 +174,12 @@ void liveness_core::judge(peer& known) {
       is_in_own_domain(known.state.facts) && known.state.level < own_.facts.domain_level;
   const liveness_status status = is_too_old ? liveness_status::too_old : status_of(known);
   const bool is_up = status == liveness_status::up;
+  const bool has_sick_disk =
+      status == liveness_status::unfit && known.has_sick_disk && known.hears_us;
+  if (std::exchange(known.state.has_sick_disk, has_sick_disk) != has_sick_disk)
+    effects_.has_changed = true;
+  known.was_reachable =
+      known.has_route && !is_too_old && (known.was_reachable || is_up || has_sick_disk);
   if (std::exchange(known.state.is_up, is_up) == is_up) return;
   effects_.has_changed = true;
   effects_.changes.push_back({known.state.facts.name, status});

@@ -1,4 +1,4 @@
-// Which other nodes are up, and when this node beats.
+// The verdict on each other node and on this one, and when this node beats.
 //
 // Silence is counted in this node's own ticks, so a node that was stalled accuses nobody.
 //
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "actors/raft/peer_state.hpp"
+#include "protocol/raft/silent_server.hpp"
 
 namespace troupe::raft {
 
@@ -25,6 +26,17 @@ enum class liveness_status : std::uint8_t {
   does_not_hear,
   too_old
 };
+
+/// A node's verdict on itself. Its peers count it as up in the first two states.
+enum class fitness : std::uint8_t {
+  fit,
+  late_disk, // its log may be about to stand still
+  sick_disk, // its log stands still or has failed
+  stalled,   // a reactor does not turn
+};
+
+/// A listener sends no beats, so no peer can hear it.
+enum class liveness_role : std::uint8_t { member, listener };
 
 struct liveness_effects {
   struct status_change {
@@ -55,13 +67,16 @@ public:
     std::uint32_t duplicate_ticks = 0; // in which `replaced` has beaten
     std::uint64_t duplicate_seen = 0;  // the last of them
     bool is_heard = false, has_route = false, hears_us = false, is_fit = false, has_left = false;
+    bool has_sick_disk = false;
+    bool was_reachable = false; // over its present route
   };
 
   /// `own`: this node's first beat, which hears nobody.
-  explicit liveness_core(beat own) : own_(std::move(own)) {}
+  explicit liveness_core(beat own, liveness_role role = liveness_role::member)
+      : own_(std::move(own)), role_(role) {}
 
   void set_facts(node_facts facts);
-  void set_fit(bool is_fit);
+  void set_fitness(fitness own);
   /// Any code for the node's reasons not to lead.
   void set_reluctance(unsigned reasons) {
     if (std::exchange(reluctance_, reasons) != reasons) effects_.has_changed = true;
@@ -81,6 +96,12 @@ public:
     return other.domain == own_.facts.domain && other.domain != domain_id{};
   }
   const beat& own() const { return own_; }
+  fitness own_fitness() const { return fitness_; }
+  /// Returns whether this node is unfit while a node of its domain is up, and its disk is not late.
+  /// Disks that hang together are thus no reason to move work between their nodes.
+  bool stands_aside() const;
+  /// Returns the peers that have ceased to be reachable although their route is open.
+  silent_servers silent_peers() const;
   const std::map<node_id, peer>& peers() const { return peers_; }
 
 private:
@@ -90,6 +111,8 @@ private:
   void judge(peer& known);
 
   beat own_;
+  liveness_role role_;
+  fitness fitness_ = fitness::fit;
   std::map<node_id, peer> peers_;
   liveness_effects effects_;
   std::uint64_t ticks_ = 1, next_duplicate_report_ = 0;

@@ -93,7 +93,7 @@ void log_writer::tick() {
 log_health log_writer::health() const {
   const std::lock_guard lock{mutex_};
   return {failure_ ? failure_->context : std::string{}, lacks_room_ || log_->is_full(),
-          busy_since_ ? steady_now() - *busy_since_ : std::chrono::nanoseconds{}};
+          busy_since_ ? steady_now() - *busy_since_ : std::chrono::nanoseconds{}, needs_restart_};
 }
 
 void log_writer::stop() {
@@ -115,6 +115,7 @@ void log_writer::schedule(std::unique_lock<std::mutex> lock) {
   const bool has_work = is_tick_due_ || (!submitted_.writes.empty() && !lacks_room_);
   if (!has_work || is_scheduled_ || is_stopped_ || callers_ > 0) return;
   is_scheduled_ = true;
+  if (!busy_since_) busy_since_ = steady_now(); // the wait for the lane's thread counts too
   lock.unlock();
   if (commits_.try_run(
           {{}, [this] { run_round(); }, [this](const error& why) { on_round_failed(why); }}))
@@ -131,10 +132,20 @@ void log_writer::run_round() {
     lock.unlock();
     (void)watched([&] { return log_->tick(steady_now()); });
     announce_sync();
+    examine_failure();
     lock.lock();
   }
   is_scheduled_ = false;
   schedule(std::move(lock));
+}
+
+void log_writer::examine_failure() {
+  std::unique_lock lock{mutex_};
+  if (!failure_ || needs_restart_) return;
+  lock.unlock();
+  const bool lacks_space = log_->lacks_space_to_start();
+  lock.lock();
+  needs_restart_ = !lacks_space;
 }
 
 /// The log's state is unknown after an exception. The next round fails all writes that wait.

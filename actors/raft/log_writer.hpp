@@ -27,6 +27,9 @@ struct log_health {
   std::string failure;                 // all writes fail from then on, with this reason
   bool is_full = false;                // only the spare part is left: refuse messages
   std::chrono::nanoseconds busy_for{}; // the commit under way has taken so long, or waited for room
+  /// The log has failed, and only a start can tell what is durable. False while the disk is full,
+  /// since that start would fail.
+  bool needs_restart = false;
 };
 
 class log_writer {
@@ -69,6 +72,7 @@ private:
 
   void schedule(std::unique_lock<std::mutex> lock);
   void run_round();
+  void examine_failure();
   void on_round_failed(const error& why);
   /// Commits what waits on the calling thread, and calls `then` before the next commit.
   void commit_here(const std::function<void()>& then);
@@ -89,6 +93,7 @@ private:
   std::optional<std::chrono::nanoseconds> busy_since_;
   std::size_t callers_ = 0; // in commit_here(); no round is scheduled, or they could starve
   bool is_scheduled_ = false, is_tick_due_ = false, lacks_room_ = false, is_stopped_ = false;
+  bool needs_restart_ = false;
 
   work_lane commits_{"raft-log"}, reads_{"raft-read"};
 };

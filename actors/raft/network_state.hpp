@@ -21,6 +21,7 @@ struct network_state {
   const network_setup setup;
   const incarnation start;
   std::atomic<bool> is_stopped{false};
+  std::atomic<bool> stands_aside{false}; // see `liveness_core::stands_aside`
   std::atomic<std::uint64_t> malformed_messages{0}, reassembled_bytes{0};
 };
 
@@ -38,7 +39,7 @@ struct peer_gauges {
 /// From the liveness actor to the ports, with each change and each tick. Immutable.
 struct network_view {
   domain_id domain{};
-  bool is_fit = false;
+  bool is_fit = false, has_sick_disk = false, stands_aside = false;
   bool is_tick = false, has_changed = false;
   std::vector<peer_state> peers;                    // sorted by id
   std::vector<std::shared_ptr<peer_gauges>> gauges; // in the same order

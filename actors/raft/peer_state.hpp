@@ -16,6 +16,10 @@ struct peer_state {
   std::chrono::nanoseconds last_heard{}; // on the reactors' clock, exact to a beat
   level_number level = first_level;      // the highest of the protocol that it speaks
   std::string release{};
+  bool has_sick_disk = false; // it would be up, but its log stands still or has failed
+
+  /// Returns whether the node can take part in work that needs no disk.
+  bool is_reachable() const { return is_up || has_sick_disk; }
 };
 
 } // namespace troupe::raft

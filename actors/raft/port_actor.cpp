@@ -69,9 +69,9 @@ void port_actor::take_view(network_view_ptr view) {
       flows_.erase(old);
     peer_flow& flow =
         flows_.try_emplace(state.id, state.id, view_->gauges[i], home()).first->second;
-    if (std::exchange(flow.is_up, state.is_up) == state.is_up) continue;
-    flow.is_back = state.is_up;
-    if (!state.is_up) flow.queue.clear();
+    if (std::exchange(flow.is_reachable, state.is_reachable()) == state.is_reachable()) continue;
+    flow.is_back = flow.is_reachable;
+    if (!flow.is_reachable) flow.queue.clear();
   }
   if (view_->is_tick) taken_ticks_.fetch_add(1, std::memory_order_relaxed);
   is_tick_due_ = is_tick_due_ || view_->is_tick;
@@ -93,7 +93,7 @@ void port_actor::on_turn_end() {
     for (const group_id group : flow.queue.take_admitted())
       if (const auto at = receivers_.find(group); at != receivers_.end()) at->second->on_admitted();
     if (!is_tick) continue;
-    if (flow.is_up) send_probes(flow, flow.window.on_tick());
+    if (flow.is_reachable) send_probes(flow, flow.window.on_tick());
     if (!std::exchange(flow.has_drained, flow.queue.empty()) && !flow.queue.empty())
       report_backlog(flow);
     flow.recent_bytes = std::min(flow.recent_bytes, 8 * busy_flow_bytes) / 4 * 3;
@@ -123,7 +123,7 @@ bool port_actor::send(node_id to, lane_number lane, group_id group,
   const auto at = flows_.find(to);
   if (at == flows_.end() || view_->domain == domain_id{} || bus_.is_stopped()) return false;
   peer_flow& flow = at->second;
-  if (!flow.is_up
+  if (!flow.is_reachable
       && !(flow.window.has_room() && bus_.shard().core().has_interest(flow.subject(lane))))
     return false;
   const piece_queue::cutting how{flow.gauges->route.piece_bytes(),
@@ -179,8 +179,8 @@ bool port_actor::send_waiting(peer_flow& to) {
   to.has_drained = to.has_drained || to.queue.empty();
   if (to.queue.empty()) return true;
   send_probes(to, to.window.on_blocked());
-  if (!to.is_up) to.queue.clear();
-  return to.is_up;
+  if (!to.is_reachable) to.queue.clear();
+  return to.is_reachable;
 }
 
 void port_actor::send_probes(peer_flow& to, const std::vector<std::size_t>& channels) {

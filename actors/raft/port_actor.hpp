@@ -1,8 +1,8 @@
 // The `raft_port` of one reactor: sends its groups' messages in pieces within each peer's window,
 // and hands arriving ones to their receivers.
 //
-// The messages of one group keep their order. Only a peer that is up has messages wait for
-// its window; they are dropped when it goes down.
+// The messages of one group keep their order. Messages wait for a peer's window only while it is
+// reachable, and are dropped when that ends.
 //
 // Thread: its reactor; `taken_ticks` on any.
 #pragma once
@@ -57,6 +57,8 @@ public:
   std::span<const peer_state> peers() const override { return view_->peers; }
   const peer_state* peer(node_id node) const override;
   bool is_fit() const override { return view_->is_fit; }
+  bool has_sick_disk() const override { return view_->has_sick_disk; }
+  bool stands_aside() const override { return view_->stands_aside; }
   level_number level() const override { return network_->setup.level.get(); }
 
 protected:
@@ -75,7 +77,7 @@ private:
     std::map<reactor_index, reassembly> inbound; // by the peer's reactor
     std::vector<std::string> subjects;           // by its reactor, made when first needed
     std::size_t recent_bytes = 0;                // in both directions, of about a second
-    bool is_up = false, is_back = false;
+    bool is_reachable = false, is_back = false;
     bool has_drained = true; // the queue was empty at some time since the last tick
   };
 

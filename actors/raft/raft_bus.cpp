@@ -83,8 +83,8 @@ void raft_bus::refuse(std::string_view what) {
 
 void raft_bus::fail(const char* what) {
   if (is_stopped() || !network_.setup.on_failure) return;
-  network_.setup.on_failure("the Raft transport on reactor " + std::to_string(home_.index()) + ": "
-                            + what);
+  network_.setup.on_failure("The Raft transport on reactor " + std::to_string(home_.index())
+                            + " failed: " + what);
 }
 
 } // namespace troupe::raft

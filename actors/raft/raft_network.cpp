@@ -35,6 +35,8 @@ raft_port& raft_network::port(reactor_index r) const { return *parts_->ports[r].
 
 memory_budget& raft_network::memory() const { return *parts_->state->setup.memory; }
 
+bool raft_network::stands_aside() const { return parts_->state->stands_aside; }
+
 void raft_network::set_facts(node_facts facts) {
   static_cast<liveness_actor*>(caf::actor_cast<caf::abstract_actor*>(parts_->liveness))
       ->set_facts(std::move(facts));

@@ -12,6 +12,7 @@
 #include "actors/raft/raft_port.hpp"
 #include "actors/reactor/driver_pool.hpp"
 #include "actors/routing/account.hpp"
+#include "actors/routing/silent_servers.hpp"
 
 namespace troupe::raft {
 
@@ -32,7 +33,9 @@ struct network_setup {
   std::function<log_health()> check_log;
   /// Likewise. When its result changes, all groups are woken: those that rest do not look.
   std::function<unsigned()> check_reluctance;
-  /// One of the actors has failed, or a receiver has thrown; any thread.
+  /// Called on reactor 0 with each change.
+  std::function<void(routing::silent_servers_ptr)> on_silent;
+  /// The node has to stop: an actor or the log has failed, or a receiver has thrown. Any thread.
   std::function<void(std::string reason)> on_failure;
 };
 
@@ -47,6 +50,8 @@ public:
   /// Valid while the network exists; after `stop` it sends and delivers nothing.
   raft_port& port(reactor_index r) const;
   memory_budget& memory() const;
+  /// See `raft_port::stands_aside`.
+  bool stands_aside() const;
   /// On reactor 0. A change is announced at once.
   void set_facts(node_facts facts);
   /// On reactor 0.

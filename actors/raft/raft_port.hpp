@@ -63,12 +63,21 @@ public:
   virtual const peer_state* peer(node_id node) const = 0;
   /// Whether this node's reactors turn and its log commits.
   virtual bool is_fit() const = 0;
+  /// Returns whether this node is unfit only because of its log.
+  virtual bool has_sick_disk() const { return false; }
+  /// Returns whether this node is unfit while a peer is up, which then gets its clients' requests.
+  virtual bool stands_aside() const { return false; }
   /// Of all that this node sends and stores.
   virtual level_number level() const = 0;
 
   bool is_up(node_id node) const {
     const peer_state* state = peer(node);
     return node == self() || (state != nullptr && state->is_up);
+  }
+  /// Returns whether the node is up, or lacks only a working disk.
+  bool is_reachable(node_id node) const {
+    const peer_state* state = peer(node);
+    return node == self() || (state != nullptr && state->is_reachable());
   }
 
 protected:

@@ -23,6 +23,7 @@
 #include "actors/routing/account.hpp"
 #include "actors/routing/imported_pulls.hpp"
 #include "actors/routing/latency_core.hpp"
+#include "actors/routing/silent_servers.hpp"
 #include "actors/routing/untaken_watch.hpp"
 #include "protocol/nuid.hpp"
 
@@ -91,6 +92,9 @@ public:
   void pace(const producer_ref& who, const pace_notice& notice) const {
     if (pace_) pace_(who, notice);
   }
+  /// The reactor's copy of the failure detector's verdict, which its link directory sets.
+  void set_silent(silent_servers_ptr all) { silent_ = std::move(all); }
+  const raft::silent_servers& silent() const { return *silent_; }
   /// Nobody took what these requests of this exchange led to.
   void give_up_untaken(std::span<const uint64_t> requests) {
     for (uint64_t number : requests) give_up(number, 503);
@@ -167,6 +171,7 @@ private:
   nuid ids_;
   untaken_listener on_untaken_;
   pace_carrier pace_;
+  silent_servers_ptr silent_ = std::make_shared<const raft::silent_servers>();
   timer timer_;
   bool closed_ = false;
 };

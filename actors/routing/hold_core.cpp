@@ -29,6 +29,7 @@ message hold_core::held::view() const {
 
 publish_stamp hold_core::add(const message& m, bool is_shared, nanos now) {
   if (held_.empty()) probe_at_ = now + probe_interval;
+  if (held_.empty()) counted_at_ = now;
   const std::size_t size =
       m.subject.size() + m.reply.size() + m.stream_subject.size() + m.payload.size();
   std::vector<char>* const last = held_.empty() ? nullptr : &held_.back().block;
@@ -77,7 +78,8 @@ void hold_core::on_receipt(const publish_receipt& receipt, nanos now) {
   // After a lost receipt the next probe fetches the outcomes.
   if (receipt.from <= floor_ && receipt.through >= floor_) {
     answer_through(receipt);
-    heard_at_ = now;
+    heard_at_ = counted_at_ = now;
+    unconfirmed_for_ = {};
     if (probe_at_ != nanos{}) probe_at_ = now + probe_interval;
   }
   has_moved_ = receipt.has_moved && receipt.through < floor_;
@@ -142,6 +144,9 @@ void hold_core::repeat_for(const leader_status& status) {
 }
 
 void hold_core::advance(leader_interest interest, nanos now) {
+  // After a pause of this server the receipts may be waiting in a socket.
+  if (!held_.empty())
+    unconfirmed_for_ += std::min<nanos>(now - std::exchange(counted_at_, now), 2 * probe_interval);
   if (const auto status = std::exchange(lacking_, std::nullopt); status && !held_.empty())
     repeat_for(*status);
   if (interest == leader_interest::none && std::exchange(has_moved_, false))

@@ -21,7 +21,7 @@
 namespace troupe::routing {
 
 enum class hold_failure : std::uint8_t { no_leader, outcome_lost, unreachable };
-/// In the stream's probe subject.
+/// In the stream's probe subject. A member at a silent server counts as a standby.
 enum class leader_interest : std::uint8_t { none, standby, member };
 
 /// The effects. No call may change the core.
@@ -67,6 +67,9 @@ public:
   std::size_t count() const { return held_.size(); }
   std::size_t bytes() const { return bytes_; }
   nanos heard_at() const { return heard_at_; }
+  /// Returns whether the stream has confirmed nothing for longer than an election takes, although
+  /// messages have waited. Giving them up does not end that.
+  bool is_stalled() const { return unconfirmed_for_ >= wait_for_leader; }
 
 private:
   struct held {
@@ -99,6 +102,7 @@ private:
   std::size_t bytes_ = 0, outcomes_ = 0; // the latter since the last stamp
   nanos heard_at_{};                     // of a leader that has the first one
   nanos probe_at_{};
+  nanos unconfirmed_for_{}, counted_at_{};
   /// A probe's serial is `next()` plus `repeats_`.
   /// So an answer tells which messages were sent before its probe, and whether a repeat has
   /// followed.

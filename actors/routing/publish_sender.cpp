@@ -15,6 +15,7 @@
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/jetstream/pub_ack.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
+#include "protocol/raft/names.hpp"
 #include "protocol/rollback.hpp"
 
 namespace troupe::routing {
@@ -124,6 +125,12 @@ publish_sender::admission publish_sender::admit(std::string_view group, const me
   }
   const bool pauses = to.core.bytes() > sender_pauses_from_bytes
                       || to.core.count() > sender_pauses_from_count || is_short_of_room(to);
+  to.used_at = now();
+  // A pause would also stop the publisher's messages to everybody else.
+  if (pauses && to.core.is_stalled()) {
+    refuse(to, m, "too many publishes wait for a stream that confirms none", true);
+    return {true};
+  }
   if (pauses && shard_.exchange_ != nullptr
       && std::find(to.paused.rbegin(), to.paused.rend(), m.producer) == to.paused.rend()) {
     to.paused.push_back(m.producer);
@@ -168,9 +175,15 @@ bool publish_sender::is_short_of_room(const stream& one) const {
 
 leader_interest publish_sender::interest_in(const stream& one) const {
   if (!one.takes_stamps) return leader_interest::none;
+  const auto leads = [&](const raft::silent_server& server) {
+    return shard_.core().has_interest(leader_subject_of(one.group, raft::to_text(server.node)));
+  };
+  const auto silent =
+      shard_.exchange_ != nullptr ? std::ranges::count_if(shard_.exchange_->silent(), leads) : 0;
   // The standby counts as one member.
-  return shard_.core().num_interest(one.probe_to).second > 1 ? leader_interest::member
-                                                             : leader_interest::standby;
+  return std::cmp_greater(shard_.core().num_interest(one.probe_to).second, silent + 1)
+             ? leader_interest::member
+             : leader_interest::standby;
 }
 
 void publish_sender::advance(stream& one) {
@@ -179,9 +192,11 @@ void publish_sender::advance(stream& one) {
   if (interest == leader_interest::member) one.led_at = now();
   one.core.advance(interest, now());
   count_bytes(one);
-  if (one.core.bytes() > sender_pauses_from_bytes / 2
-      || one.core.count() > sender_pauses_from_count / 2 || is_short_of_room(one))
-    return;
+  const bool is_crowded = one.core.bytes() > sender_pauses_from_bytes / 2
+                          || one.core.count() > sender_pauses_from_count / 2
+                          || is_short_of_room(one);
+  if (is_crowded && !one.core.is_stalled()) return;
+  if (!one.paused.empty()) one.used_at = now();
   for (const producer_ref& who : std::exchange(one.paused, {}))
     shard_.exchange_->pace(who, {pace_order::release});
 }
@@ -314,7 +329,10 @@ void publish_sender::on_timer() {
   latest_ = nullptr;
   for (auto at = streams_.begin(); at != streams_.end();) {
     hold_core& core = at->second.core;
-    const bool is_idle = core.count() == 0 && now() >= core.heard_at() + sender_idle_after;
+    // A stall is remembered while publishers go on, or they would be paused for it again.
+    const bool is_idle =
+        core.count() == 0
+        && now() >= std::max(core.heard_at(), at->second.used_at) + sender_idle_after;
     if (is_idle) core.close();
     if (is_idle) std::erase(due_, &at->second);
     at = is_idle ? streams_.erase(at) : std::next(at);

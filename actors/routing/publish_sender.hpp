@@ -68,7 +68,7 @@ private:
     std::vector<producer_ref> paused;
     std::size_t counted_bytes = 0;   // in the node's budget
     std::uint64_t checked_epoch = 0; // of the shard, when it last took no stamps
-    nanos led_at{}, stamps_ended_at{};
+    nanos led_at{}, stamps_ended_at{}, used_at{};
     bool has_ended = false; // by an order: its interest has gone without a standby
     bool takes_stamps = false, has_no_ack = false;
   };

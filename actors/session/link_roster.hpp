@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "actors/routing/silent_servers.hpp"
 #include "actors/session/cut_off_accounts.hpp"
 #include "actors/session/link_census.hpp"
 #include "actors/session/migration_border.hpp"
@@ -34,6 +35,13 @@ public:
   /// `notify` is called after a border has changed, on the thread of the change. Set it before
   /// other threads use the roster.
   void watch_borders(std::function<void()> notify) { on_borders_ = std::move(notify); }
+  /// Likewise for the failure detector's verdict, which `tell_silent` passes on.
+  void watch_silent(std::function<void(const routing::silent_servers_ptr&)> notify) {
+    on_silent_ = std::move(notify);
+  }
+  void tell_silent(const routing::silent_servers_ptr& all) const {
+    if (on_silent_) on_silent_(all);
+  }
 
   cut_off_accounts cut_off;
 
@@ -45,6 +53,7 @@ private:
   bool is_configured_ = false;
   link_census_ptr census_ = std::make_shared<const link_census>();
   std::function<void()> on_borders_;
+  std::function<void(const routing::silent_servers_ptr&)> on_silent_;
   const std::shared_ptr<migration_border> migration_ = std::make_shared<migration_border>();
 };
 

@@ -25,6 +25,9 @@ std::string end_group_of(std::string_view group) { return with_stream_of(end_gro
 std::string publish_probe_subject(std::string_view group) {
   return with_stream_of(probe_prefix, group);
 }
+std::string leader_subject_of(std::string_view group, std::string_view node) {
+  return with_stream_of("$NRG.T.L.", group).append(".").append(node);
+}
 std::string receipt_subject(std::uint64_t sender) { return "$NRG.T.R." + std::to_string(sender); }
 
 void append_stamp(std::string& name, const publish_stamp& stamp) {

@@ -28,6 +28,8 @@ std::string publish_group_of(std::string_view group);
 std::string end_group_of(std::string_view group);
 /// The leader subscribes to it in the group. Senders stamp while they see that.
 std::string publish_probe_subject(std::string_view group);
+/// Nothing is published here. The node with this id subscribes while it serves the group's stream.
+std::string leader_subject_of(std::string_view group, std::string_view node);
 std::string receipt_subject(std::uint64_t sender);
 
 struct publish_stamp {

@@ -25,6 +25,7 @@ struct beat_document {
   std::vector<std::uint64_t> peer_stores{}; // node, run and frames of each
   std::int64_t steady = -1, system_epoch = 0, agreed_epoch = 0;
   std::vector<std::int64_t> leads{};
+  bool has_sick_disk = false; // since release 0.3.0
 };
 
 std::optional<raft::clock_reading> clock_of(const beat_document& in) {
@@ -99,6 +100,7 @@ struct json_record<beat_document> {
       field_if<&beat_document::system_epoch>("system_epoch"),
       field_if<&beat_document::agreed_epoch>("agreed_epoch"),
       field_if<&beat_document::leads>("leads"),
+      field_if<&beat_document::has_sick_disk>("sick_disk"),
   });
 };
 
@@ -128,6 +130,7 @@ std::string write_beat(const beat& from) {
   for (const incarnation peer : from.hears)
     out.hears.push_back(value(peer));
   write_store_marks(from, out);
+  out.has_sick_disk = from.has_sick_disk;
   if (from.clock) {
     out.steady = from.clock->steady;
     out.system_epoch = from.clock->system_epoch;
@@ -166,6 +169,7 @@ std::optional<beat> read_beat(std::string_view payload) {
   out.facts.is_disk_full = in.is_disk_full;
   out.facts.is_meta_offline = in.is_meta_offline;
   out.clock = clock_of(in);
+  out.has_sick_disk = in.has_sick_disk;
   return out;
 }
 

@@ -71,6 +71,7 @@ struct beat {
   store_mark store{};
   std::vector<peer_mark> peer_stores{}; // as it has heard them last, also before its start
   std::optional<clock_reading> clock{}; // nothing: it has none, or one beyond the bounds
+  bool has_sick_disk = false;           // its log is late. If it is unfit, that is the only reason
 
   bool operator==(const beat&) const = default;
 };

@@ -63,6 +63,8 @@ public:
   /// Writes an empty frame behind the last one, so that damage to that cannot pass for a torn
   /// write. Any error is final.
   result<void> confirm();
+  /// After a final error: returns whether the disk is too full for a start. Writes a small file.
+  bool lacks_space_to_start() { return is_no_space(directory_.write_members(members_)); }
   /// The disk has no more than the spare space.
   bool is_full() const { return chain_.is_full(); }
 

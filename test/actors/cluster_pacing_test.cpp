@@ -107,6 +107,22 @@ TEST_CASE("link pacing: a pause within write_deadline stops publishers", "[clust
   CHECK_FALSE(near.publishers[ann].waits());
 }
 
+TEST_CASE("link pacing: a silent server keeps its backlog until that holds publishers",
+          "[cluster]") {
+  link_end near;
+  near.socket.silent_for = 1min;
+  near.publish(ann, 40 * mebibyte);
+  CHECK(near.end_turn());
+  near.socket.silent_for = 3900ms;
+  REQUIRE(near.flood(2s, 0, false));
+  REQUIRE(near.publishers[ann].waits());
+  near.socket.silent_for = 4s;
+  near.socket.write_deadline = 11s;
+  CHECK(near.end_turn());
+  near.socket.write_deadline = 10s;
+  CHECK_FALSE(near.end_turn());
+}
+
 TEST_CASE("link pacing: its own earlier messages do not hurry a patient publisher", "[cluster]") {
   link_end near;
   reader_pacing reader{64 * mebibyte};

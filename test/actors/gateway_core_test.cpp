@@ -77,6 +77,22 @@ TEST_CASE("gateway mesh: an attempt dials each address, and the waits may grow",
   CHECK(m.core.deadline() <= 100s);
 }
 
+TEST_CASE("gateway mesh: a silent server's addresses are dialed last", "[gateway]") {
+  scripted_mesh m;
+  m.settings.clusters = {{"east", {{"a:1", "", ""}, {"alias:1", "", ""}, {"b:1", "", ""}}}};
+  m.core.configure(m.settings, m.now);
+  peer_info server = cluster_at("east", {});
+  server.gateway_url = "alias:1";
+  m.connect(server);
+  m.now = 10s;
+  m.core.avoid_server(m.last_dial(), server);
+  m.core.on_closed(m.last_dial(), "stale", m.now);
+  m.refuse_until(10s);
+  REQUIRE(m.dials.size() == 4);
+  CHECK(m.dials[0] == "0s @a:1");
+  CHECK(m.dials[1] == "10s @b:1");
+}
+
 TEST_CASE("gateway mesh: a discovered cluster is given up", "[gateway]") {
   scripted_mesh m;
   const peer_info east = cluster_at("east", {"e:1"});
@@ -173,6 +189,22 @@ TEST_CASE("gateway core: PINGs measure the distance and find a dead link", "[gat
     g.core.on_deadline(now = g.core.deadline());
   CHECK(now <= 2s + 3 * g.settings.ping_interval);
   CHECK(g.closed == closed_reason::stale_connection);
+}
+
+TEST_CASE("gateway core: a suspected link stays while it answers within a second", "[gateway]") {
+  scripted_gateway g(true);
+  g.feed("INFO {\"gateway\":\"east\"}\r\n", 1s);
+  nanos now = 1500ms;
+  g.core.set_suspected(true, now);
+  while (now < 20s) {
+    g.core.on_deadline(now = g.core.deadline());
+    g.feed("PONG\r\n", now);
+  }
+  REQUIRE(!g.closed);
+  const nanos heard = now;
+  while (!g.closed)
+    g.core.on_deadline(now = g.core.deadline());
+  CHECK(now - heard == 1500ms);
 }
 
 TEST_CASE("gateway core: the switch to interest-only mode loses nothing", "[gateway]") {

@@ -164,6 +164,24 @@ TEST_CASE_METHOD(hold_bench, "held publishes: losses and disorder change no answ
   CHECK(log->take_consumers().size() < 16);
 }
 
+TEST_CASE_METHOD(hold_bench, "held publishes: only a confirmation ends a stall") {
+  publish({"a"});
+  for (int turn = 0; turn < 39; ++turn)
+    sender_turn(100ms, leader_interest::standby);
+  CHECK(!core.is_stalled());
+  sender_turn(100ms, leader_interest::standby);
+  CHECK(answers == texts{"a no leader"});
+  sent.clear();
+  publish({"b"});
+  CHECK(core.is_stalled());
+  settle();
+  CHECK(stored == texts{"b"});
+  CHECK(!core.is_stalled());
+  publish({"c"});
+  sender_turn(10s); // the sender's own pause
+  CHECK(!core.is_stalled());
+}
+
 TEST_CASE_METHOD(hold_bench, "held publishes: a slow route gets time and no repeats") {
   publish({"a"});
   sender_turn(5s);

@@ -34,6 +34,7 @@ struct recording_link final : server_link {
   }
   void notify_publisher(uint64_t /*number*/, const pace_notice& /*notice*/) override {}
   void pause_for_link(reactor_index /*target*/) override {}
+  void set_silent(bool is_silent) { is_silent_ = is_silent; }
   lines take() { return std::exchange(sent, {}); }
 };
 
@@ -89,6 +90,29 @@ TEST_CASE_METHOD(routing_bench, "links: an isolated leaf node gets no message of
     CHECK(targets(subject, true) == 0);
     CHECK(targets(subject) == 1);
   }
+}
+
+TEST_CASE_METHOD(routing_bench, "links: a silent server gets only what no other member can take") {
+  const std::string_view group = GENERATE(as<std::string_view>{}, "q", "_sys_.api");
+  recording_link& far = connect(link_kind::outbound_gateway, "east");
+  recording_link& peer = connect(link_kind::route, "b");
+  const auto chosen = [&] {
+    const auto plan = delivery.plan("work", {.receivers = other_servers, .queues = {&group, 1}});
+    REQUIRE(plan.size() == 1);
+    return plan[0].server;
+  };
+  tell(far, "work", 1, group);
+  tell(peer, "work", 1000, group);
+  tell(peer, "plain");
+  CHECK(chosen() == peer.self);
+  peer.set_silent(true);
+  interest.on_links_changed();
+  CHECK(chosen() == far.self);
+  CHECK(targets("plain") == 1);
+  tell(far, "work", 0, group);
+  CHECK(chosen() == peer.self);
+  interest.set(clients, "work", group, 1, now); // its shard has drawn the other servers
+  CHECK(chosen() == nullptr);
 }
 
 TEST_CASE_METHOD(routing_bench, "links: a loop subject that comes around is not passed on") {

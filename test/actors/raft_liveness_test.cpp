@@ -97,6 +97,68 @@ TEST_CASE("liveness: a peer is down when it is unfit, does not hear, or has left
   CHECK(left.peer().is_up);
 }
 
+TEST_CASE("liveness: a peer is silent for routing only while its route is open", "[raft]") {
+  watching_node here;
+  CHECK(here.core.silent_peers().empty());
+  here.ticks(7);
+  CHECK(here.core.silent_peers() == silent_servers{{beating_node, "n2", false}});
+  here.core.on_beat(beat_of(3, 30), true, {}); // it has never heard this node
+  CHECK(here.core.silent_peers() == silent_servers{{beating_node, "n2", true}});
+  here.hear();
+  CHECK(here.core.silent_peers().empty());
+  here.theirs.hears.clear();
+  here.hear();
+  CHECK(here.core.silent_peers().size() == 1);
+  here.core.on_route(beating_node, false);
+  here.core.on_route(beating_node, true);
+  CHECK(here.core.silent_peers().empty());
+}
+
+TEST_CASE("liveness: a peer with a sick disk is down, but still reachable", "[raft]") {
+  watching_node here;
+  here.theirs.is_fit = false;
+  here.theirs.has_sick_disk = true;
+  here.theirs = read_beat(write_beat(here.theirs)).value();
+  here.hear();
+  CHECK(!here.peer().is_up);
+  CHECK(here.peer().is_reachable());
+  CHECK(here.core.silent_peers().empty());
+  here.theirs.has_sick_disk = false; // now a reactor stalls
+  CHECK(here.hear().has_changed);
+  CHECK(!here.peer().is_reachable());
+  CHECK(here.core.silent_peers().size() == 1);
+}
+
+TEST_CASE("liveness: an unfit node stands aside only for a fit peer of its domain", "[raft]") {
+  watching_node here;
+  node_facts own = here.core.own().facts;
+  own.domain = domain_id{5};
+  here.core.set_facts(own);
+  here.core.set_fitness(fitness::sick_disk);
+  CHECK(here.core.next_beat().has_sick_disk);
+  CHECK(!here.core.stands_aside());
+  here.theirs.facts.domain = own.domain;
+  here.hear();
+  CHECK(here.core.stands_aside());
+  here.theirs.has_sick_disk = true; // it will be unfit too in a moment
+  CHECK(here.hear().has_changed);
+  CHECK(here.peer().is_up);
+  CHECK(!here.core.stands_aside());
+  here.theirs.has_sick_disk = here.theirs.is_fit = false;
+  here.hear();
+  CHECK(!here.core.stands_aside());
+}
+
+TEST_CASE("liveness: a listener needs no peer to hear it", "[raft]") {
+  liveness_core core(beat{}, liveness_role::listener);
+  core.on_beat(beat_of(2, 20), true, {});
+  for (int tick = 0; tick < 6; ++tick)
+    core.on_tick();
+  CHECK(core.silent_peers().empty());
+  core.on_tick();
+  CHECK(core.silent_peers().size() == 1);
+}
+
 TEST_CASE("liveness: an incarnation and facts are changes, rooms are not", "[raft]") {
   watching_node here;
   here.theirs.facts.disk_room = 5;

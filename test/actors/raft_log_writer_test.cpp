@@ -112,6 +112,34 @@ TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: a write waits for room", "[
   CHECK(dropped == 0);
 }
 
+TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: a failed log asks for a restart, given room",
+                 "[log]") {
+  const bool is_full = GENERATE(false, true);
+  files.drop_sync_after = files.calls();
+  writer->write(write_of_entry(1, 1), {});
+  writer->groups();
+  REQUIRE_FALSE(writer->health().failure.empty());
+  CHECK_FALSE(writer->health().needs_restart);
+  // A write that was queued after the end of another one is in a later round.
+  const auto finish_tick = [this] {
+    writer->tick();
+    for (int round = 0; round < 2; ++round) {
+      std::promise<void> answered;
+      writer->write(write_of_entry(1, 1), [&](const result<void>&) { answered.set_value(); });
+      answered.get_future().wait();
+    }
+    writer->groups();
+  };
+  if (is_full) {
+    files.space = 0;
+    finish_tick();
+    CHECK_FALSE(writer->health().needs_restart);
+    files.space = UINT64_MAX;
+  }
+  finish_tick();
+  CHECK(writer->health().needs_restart);
+}
+
 TEST_CASE_METHOD(writer_on_faulty_disk, "log_writer: no write succeeds after an exception",
                  "[log]") {
   const auto failed_jobs = [] { return lane_board::report({})[lane_id("raft-log").index].failed; };

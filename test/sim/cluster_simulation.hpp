@@ -67,6 +67,8 @@ public:
   /// first.
   const std::string compression;
   std::function<void(simulated_server&)> on_started = [](simulated_server&) {};
+  /// The server's node actor would stop it now. Without a handler that fails the run.
+  std::function<void(size_t node, const std::string& why)> on_fatal;
   /// The dialer of a route has admitted it, or its INFO has reached the other server.
   std::function<void(size_t node, size_t peer)> on_admitted = [](size_t, size_t) {};
   /// Each line in the log of a process that is not dead.

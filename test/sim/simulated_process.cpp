@@ -29,6 +29,8 @@ private:
       process.after(machine.up_to(longest), [self = shared_from_this()] { self->run(); });
     }
     void run() {
+      if (process.host.disk_hangs > 0 && !process.is_dead && !has_ended)
+        return process.after(50ms, [self = shared_from_this()] { self->run(); });
       is_awake = false;
       if (has_ended) return;
       const nanos due = work();

@@ -33,6 +33,7 @@ struct simulated_host {
   nanos wall_offset{};
   nanos disk_delay = usual_disk_delay;          // bounds most steps of threads
   const release_info* release = &built_release; // of its next process
+  unsigned disk_hangs = 0;                      // while there is one, no thread makes a step
 };
 
 class simulated_process {

@@ -109,6 +109,11 @@ void simulated_server::open_streams() {
   if (const result<void> opened = streams.open(options(), setup); !opened)
     return world_.fail(host_of_node(node) + " does not start: " + opened.error().context);
   jetstream_service::environment parts{&world_.system, &reactors.drivers, context_, hubs_, {}};
+  parts.on_failure = [this](const std::string& why) {
+    if (!is_up()) return;
+    if (world_.on_fatal) world_.on_fatal(node, why);
+    else world_.fail(host_of_node(node) + " stops: " + why);
+  };
   if (devices) parts.make_tenant = devices->tenant_factory();
   streams.start(std::move(parts));
 }

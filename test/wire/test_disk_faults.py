@@ -253,15 +253,31 @@ class Replicas(ReplicaCase):
         wait_until(lambda: "error" not in a.insist("s.a"), "the stream to take messages again")
         self.cluster.await_health()
 
-    def test_the_others_go_on_when_the_leaders_syncs_fail(self) -> None:
+    def test_a_node_whose_log_fails_exits_and_the_others_go_on(self) -> None:
         leader = self.stream()
         self.addCleanup(leader.kill)
         a = self.at(self.others(leader)[0])
         first = a.store("s.a", "before")
         (self.faults[leader] / "fdatasync").write_text(str(errno.EIO))
         a.c.send(pub("s.a", "unconfirmed"))
-        wait_until(lambda: self.leader(via=self.others(leader)[0]) is not leader and leader.trouble(), "another leader")
-        wait_until(lambda: leader.server.http("/healthz?js-enabled-only=1")[0] == 503, "a bad liveness probe")
-        self.assertEqual(leader.server.http("/healthz?js-server-only=1")[0], 200)
+        self.assertEqual(leader.server.wait_exit(), 1)
+        self.assertRegex(leader.server.log(), "(?i)JetStream needs a restart.*input/output error")
+        self.kill(leader)
         last = a.store("s.a", "after")
         self.assertEqual([a.bodies()[seq] for seq in (first, last)], [b"before", b"after"])
+        (self.faults[leader] / "fdatasync").unlink()
+        self.cluster.start(leader)
+        self.assertEqual(self.lead(leader).bodies(), a.bodies())
+
+    def test_a_node_whose_syncs_find_no_space_stays_until_it_could_start(self) -> None:
+        leader = self.stream()
+        node = self.others(leader)[0]
+        self.addCleanup(node.kill)
+        (self.faults[node] / "fdatasync").write_text(str(errno.ENOSPC))
+        self.at(leader).store("s.a")
+        wait_until(lambda: node.server.http("/healthz?js-server-only=1")[0] == 503, "a bad readiness probe")
+        self.assertIn(b"JetStream needs a restart", node.server.http("/healthz?js-enabled-only=1")[2])
+        wait_until(lambda: self.at(node).attempt("$JS.API.STREAM.CREATE.T", {"name": "T", "num_replicas": 2}), "a call that is passed on")
+        self.assertEqual(self.at(node).insist("$JS.API.STREAM.NAMES")["streams"], ["S", "T"])
+        (self.faults[node] / "fdatasync").unlink()
+        self.assertEqual(node.server.wait_exit(), 1)

@@ -224,11 +224,12 @@ class Cluster(ClusterLaneCase):
         leader, node = self.begin()
         a = self.at(leader)
         self.held(lambda: self.await_replica(node, 2), meanwhile=lambda: a.store("s.a", "held"))
-        self.thrown(lambda: a.store("s.a", "thrown"))
-        self.eventually(lambda: REASON in node.trouble(), "the reason in /healthz")
-        self.assertIn("JetStream needs a restart", node.trouble())  # also if the meta group has written nothing since
+        self.order()
+        a.store("s.a", "thrown")
+        self.assertEqual(node.server.wait_exit(), 1)
+        self.assertRegex(node.server.log(), f"JetStream needs a restart.*{REASON}")
+        node.kill()
         a.store("s.a", "next")
-        node.stop()
         self.cluster.start(node)
         self.assertEqual(list(self.lead(node).bodies().values()), [b"kept", b"held", b"thrown", b"next"])
 

@@ -1,8 +1,6 @@
 """Replication over slow routes, and catch-ups within `max_outstanding_catchup`."""
 
 from harness import pub, wait_until
-from harness.balancer import Balancer
-from harness.jetstream_cluster import Node
 from harness.reload_case import troupe_only
 from harness.replica_case import ON, ReplicaCase
 
@@ -12,13 +10,7 @@ MB = 1 << 20
 @troupe_only
 class Routes(ReplicaCase):
     def test_a_quiet_stream_overtakes_a_busy_one(self) -> None:
-        nodes = self.plan([ON] * 3)
-        lines = [self.enterContext(Balancer()).serve(int(node.url.rsplit(":")[-1])) for node in nodes]
-        fronts = [Node(node.name, "", "") for node in nodes]
-        for node, line, front in zip(nodes, lines, fronts, strict=True):
-            front.url = f"nats://127.0.0.1:{line.port}"
-            node.routes = [other for other in fronts if other is not front]
-            node.cluster_options = f'advertise: "127.0.0.1:{line.port}", compression: off'
+        lines = self.plan_behind_lines([ON] * 3)
         self.cluster.start()
         leader = self.stream("BUSY")
         self.stream("QUIET")

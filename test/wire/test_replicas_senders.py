@@ -15,7 +15,8 @@ MIB = 1 << 20
 class Senders(ReplicaCase):
     def entry_and_leader(self) -> tuple[Node, Node]:
         """Returns the entry, and the server of a stream with one replica."""
-        self.form(ON + "reactors: 1\nmax_payload: 64MB\nmax_pending: 256MB\n")
+        self.lines = self.plan_behind_lines([ON + "reactors: 1\nmax_payload: 64MB\nmax_pending: 256MB\n"] * 3)
+        self.cluster.start()
         leader = self.stream(replicas=1, max_msg_size=1024)
         entry = self.others(leader)[0]
         self.at(entry).store("s.a")
@@ -34,18 +35,20 @@ class Senders(ReplicaCase):
         self.assertEqual(json.loads(a.parts(a.c.read_op())[1])["seq"], 50_004)
 
     def test_many_publishers_are_refused_beyond_the_budget(self) -> None:
-        entry, leader = self.entry_and_leader()
+        entry, _ = self.entry_and_leader()
         large = pub("s.a", "x" * (43 * MIB))
         # A held publish expires after 15 s at most, so the slow uploads come first, but for their ends.
         publishers = [Caller(self, entry.server).c.send(large[:-3]) for _ in range(3)]
-        leader.server.signal(signal.SIGSTOP)
+        for line in self.lines:
+            line.rate = MIB
         for publisher in publishers:
             publisher.send(large[-3:])
         wait_until(lambda: sum(one["in_bytes"] for one in entry.server.json("/connz")["connections"]) >= 129 * MIB, "the publishes")
         head, text = self.at(entry).ask("s.a")
         self.assertTrue(head.startswith(b"NATS/1.0 429"), text)
         self.assertIn(b"too many publishes wait", text)
-        leader.server.signal(signal.SIGCONT)
+        for line in self.lines:
+            line.rate = 0
         a, answers = self.at(entry), []
 
         def is_stored() -> bool:

@@ -99,7 +99,7 @@ void api_gate::subscribe(served_account& served) {
   routing::account& in = *served.account;
   routing::shard_actor& shard = in.shard(home_.index());
   const auto keep = [&served](routing::subscription* sub) {
-    if (sub != nullptr) served.subscriptions.push_back(sub);
+    if (sub != nullptr) served.from_nodes.push_back(sub);
   };
   if (is_clustered() && (served.counters || in.is_system())
       && !std::exchange(served.takes_forwarded, true)) {
@@ -112,9 +112,8 @@ void api_gate::subscribe(served_account& served) {
         is_home ? answers_filter(self) : answer_subject(self, home_.index(), "*");
     keep(shard.subscribe_private(this, answers, {}, in.name()));
   }
-  if (std::exchange(served.is_subscribed, true)) return;
-  std::ranges::for_each(subscribe_to_api(served), keep);
-  weigh(served, extra_weight_in(served));
+  served.is_subscribed = true;
+  follow_standing(served);
 }
 
 std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_account& served) {
@@ -133,21 +132,17 @@ std::vector<routing::subscription*> api_gate::subscribe_to_api(const served_acco
   return made;
 }
 
-void api_gate::set_extra_weight(std::size_t weight) {
-  extra_weight_ = weight;
+void api_gate::set_standing_aside(bool stands_aside) {
+  stands_aside_ = stands_aside;
   for (auto& [name, served] : accounts_)
-    if (served.is_subscribed) weigh(served, extra_weight_in(served));
+    if (served.is_subscribed) follow_standing(served);
 }
 
-std::size_t api_gate::extra_weight_in(const served_account& served) const {
-  return served.account->home() == home_.index() && !served.defers_to_leaf ? extra_weight_ : 0;
-}
-
-void api_gate::weigh(served_account& in, std::size_t extra) {
-  while (in.extras.size() < extra)
-    in.extras.push_back(subscribe_to_api(in));
-  for (; in.extras.size() > extra; in.extras.pop_back())
-    in.account->shard(home_.index()).unsubscribe_all(in.extras.back());
+void api_gate::follow_standing(served_account& served) {
+  // The answer for an account without JetStream needs no disk.
+  if (stands_aside_ && (served.counters || served.account->is_system()))
+    served.account->shard(home_.index()).unsubscribe_all(std::exchange(served.from_clients, {}));
+  else if (served.from_clients.empty()) served.from_clients = subscribe_to_api(served);
 }
 
 bool api_gate::is_clustered() const { return front_.identity().node != raft::node_id{}; }
@@ -158,8 +153,9 @@ void api_gate::forget(const std::string& account) {
   served_account& served = gone.mapped();
   served.account->peers()->service(home_.index()) = nullptr;
   if (!served.is_subscribed) return;
-  weigh(served, 0);
-  served.account->shard(home_.index()).unsubscribe_all(served.subscriptions);
+  routing::shard_actor& shard = served.account->shard(home_.index());
+  shard.unsubscribe_all(served.from_nodes);
+  shard.unsubscribe_all(served.from_clients);
 }
 
 void api_gate::close() {

@@ -62,10 +62,9 @@ public:
   void serve(const routing::account_ptr& account, std::shared_ptr<api_counters> counters);
   void forget(const std::string& account);
   void close();
-  /// Joins the API's queue group so many more times in each account whose home is this reactor. A
-  /// server without a gate sends requests to the one whose weight grew last, even while that one is
-  /// silent.
-  void set_extra_weight(std::size_t weight);
+  /// Leaves the API's queue group, or joins it again. Meanwhile the gates of other nodes get the
+  /// requests of this node's clients, as if it had no JetStream.
+  void set_standing_aside(bool stands_aside);
   /// Releases `token` when this turn's interest has left for the other reactors.
   void hold_until_turn_end(std::shared_ptr<void> token);
 
@@ -99,8 +98,8 @@ private:
   struct served_account {
     routing::account_ptr account;
     std::shared_ptr<api_counters> counters;
-    std::vector<routing::subscription*> subscriptions;       // their sid is the account's name
-    std::vector<std::vector<routing::subscription*>> extras; // for each unit of extra weight
+    /// The sid of each subscription is the account's name.
+    std::vector<routing::subscription*> from_nodes, from_clients;
     bool is_subscribed = false;
     bool takes_forwarded = false;
     /// Its JetStream may be across a leaf connection. The gates join `local_gate_group`, or
@@ -137,8 +136,7 @@ private:
   bool is_clustered() const;
   bool is_served_elsewhere(const served_account& served, const routing::message& m) const;
   std::vector<routing::subscription*> subscribe_to_api(const served_account& served);
-  std::size_t extra_weight_in(const served_account& served) const;
-  void weigh(served_account& in, std::size_t extra);
+  void follow_standing(served_account& served);
   bool take_forwarded(const served_account& in, const routing::message& m);
   bool take_detoured(const served_account& system, const routing::message& m);
   api_request_ptr request_of(const served_account& in, forwarded_request asked,
@@ -165,7 +163,7 @@ private:
   std::shared_ptr<api_front> until_turn_end_; // the reactor knows hooks by their address
   returned_answers returned_{*this};
   std::shared_ptr<revocation_client> revocations_; // from their first use on
-  std::size_t extra_weight_ = 0;
+  bool stands_aside_ = false;
   nuid ids_;
   std::uint64_t refused_ = 0; // since the last warning
   nanos warn_again_{};

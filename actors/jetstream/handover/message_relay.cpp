@@ -139,7 +139,7 @@ void message_relay::advance(role now_is) {
   if (member_.is_leader() && member_.term() != core_.lead_term())
     core_.on_lead(member_.last(), member_.previous_term());
   if (core_.awaits_notes()) {
-    if (port_.is_up(core_.predecessor())) core_.on_time(now());
+    if (port_.is_reachable(core_.predecessor())) core_.on_time(now());
     else core_.stop_awaiting();
     is_active_ = true;
   }

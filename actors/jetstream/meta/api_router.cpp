@@ -162,7 +162,7 @@ void api_router::on_peers() {
   const auto is_gone = [this](raft::node_id node, raft::incarnation start) {
     if (node == context_.port.self()) return false;
     const raft::peer_state* peer = context_.port.peer(node);
-    return peer == nullptr || !peer->is_up || peer->start != start;
+    return peer == nullptr || !peer->is_reachable() || peer->start != start;
   };
   for (const api_request_ptr& request :
        front_.with_awaited([&](awaited_answers& all) { return all.take_lost(is_gone); }))
@@ -294,7 +294,8 @@ void api_router::call_leader(const routed_ptr& r, const std::shared_ptr<const ca
 raft::node_id api_router::leader_of(routing::account& in, const stream_assignment& stream) const {
   const routing::shard_actor& shard = in.shard(context_.port.home().index());
   for (const raft::node_id peer : stream.peers)
-    if (context_.port.is_up(peer) && shard.core().has_interest(leader_subject(stream.id, peer)))
+    if (context_.port.is_reachable(peer)
+        && shard.core().has_interest(leader_subject(stream.id, peer)))
       return peer;
   return {};
 }

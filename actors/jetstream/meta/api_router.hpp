@@ -99,7 +99,7 @@ public:
   bool has_stream_for(std::string_view account, const std::string& subject) const;
   /// A server that an operator has removed still votes in the meta group.
   bool is_any_server_departing() const;
-  /// A node that is up and serves the stream, or none.
+  /// A node that is reachable and serves the stream, or none.
   raft::node_id leader_of(routing::account& in, const stream_assignment& stream) const;
   /// This node if it has a replica, else one of them that is up, or none.
   raft::node_id replica_of(const stream_assignment& stream) const;

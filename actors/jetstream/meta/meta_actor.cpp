@@ -72,7 +72,7 @@ private:
   domain_view view_of();
   void follow(founding_step step);
   void open(raft::domain_id domain, bool founds);
-  void attract_requests();
+  void follow_own_fitness();
   std::vector<cluster_member> members() const;
   void report();
 
@@ -104,7 +104,7 @@ private:
   restart_budget restarts_{meta_restarts, std::chrono::minutes(1)};
   std::string failure_, last_failure_;
   std::tuple<raft::node_id, bool, std::size_t, bool> reported_; // changes are reported at once
-  std::size_t extra_weight_ = 0;                                // of the gates
+  bool stands_aside_ = false;                                   // as the gates know
   nanos survey_at_{}, open_at_{}, warn_at_{};
   bool is_awake_ = false, is_opening_ = false, is_forced_ = false;
   std::shared_ptr<void> alive_ = std::make_shared<char>();
@@ -344,7 +344,7 @@ void meta_actor::survey() {
   if (!is_opening_) follow(founding_->step(founding_of(), home().now()));
   const bool is_forming = !meta_ && !standing_.is_single && standing_.awaited.empty();
   survey_at_ = home().now() + (is_forming ? survey_interval_while_forming : survey_interval);
-  attract_requests();
+  follow_own_fitness();
   if (meta_ && setup_.migration->is_on()) setup_.migration->set_members(members());
   domain_report_->exchange_figures();
   report();
@@ -469,15 +469,12 @@ void meta_actor::open(raft::domain_id domain, bool founds) {
   context_.order<result<stored_meta>>(open_domain{domain, founds, level}, alive_, then);
 }
 
-/// Draws the requests of servers without JetStream away from a silent node, whose routes may stay
-/// open for minutes. Only the leader does so: a node that is cut off would draw them too.
-void meta_actor::attract_requests() {
-  std::size_t down = 0;
-  if (meta_ && meta_->member().is_leader())
-    for (const raft::node_id voter : meta_->member().members().voters)
-      if (voter != context_.port.self() && !context_.port.is_up(voter)) ++down;
-  if (std::exchange(extra_weight_, down) != down)
-    setup_.front->post_to_all_gates([down](api_gate& gate) { gate.set_extra_weight(down); }, {});
+/// An unfit node hears no leader, so it could only refuse its clients' requests.
+void meta_actor::follow_own_fitness() {
+  const bool stands_aside = context_.port.stands_aside();
+  if (std::exchange(stands_aside_, stands_aside) == stands_aside) return;
+  setup_.front->post_to_all_gates(
+      [stands_aside](api_gate& gate) { gate.set_standing_aside(stands_aside); }, {});
 }
 
 std::vector<cluster_member> meta_actor::members() const {

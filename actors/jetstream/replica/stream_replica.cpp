@@ -66,7 +66,7 @@ stream_replica::stream_replica(const replica_parts& parts)
 
 stream_replica::~stream_replica() {
   leader_.reset();
-  s_.service.take_gets_as_follower(nullptr);
+  gets_.withdraw();
   s_.setup.facts.step_down = nullptr;
   s_.bus.watch_pulls(nullptr);
 }
@@ -130,8 +130,7 @@ void stream_replica::drop_files() {
   if (!files_) return;
   end_leadership();
   is_reopening_for_update_ |= s_.core.awaits_resident_store();
-  s_.service.take_gets_as_follower(nullptr);
-  has_been_current_ = false;
+  gets_.withdraw();
   sender_.drop_answers();
   patches_ = {};
   repair_.on_dropped();
@@ -303,7 +302,7 @@ void stream_replica::on_note(raft::node_id from, replica_note note) {
                                         member_.level()));
   } else if (const auto* commit = std::get_if<commit_note>(&note)) {
     member_.note_committed(commit->committed);
-    reads_.on_note(*commit);
+    gets_.on_note(*commit);
   } else if (const auto* slice = std::get_if<slice_request>(&note)) {
     slices_.on_request(from, *slice);
   } else if (std::holds_alternative<head_request>(note)) {
@@ -334,24 +333,8 @@ void stream_replica::on_note_for_files(raft::node_id from, replica_note note) {
 void stream_replica::serve_gets() {
   const bool is_able =
       is_whole() && follower_->is_consistent() && !member_.needs_transfer() && !is_finishing_;
-  has_been_current_ = is_able && (has_been_current_ || member_.is_current());
-  const bool has_leader = member_.leader() != raft::node_id{};
-  // A follower answers no linearizable get. It only queues them while there is no leader.
-  const bool needs_leader = is_linearizable(s_.setup.config);
-  // An elected replica serves in a moment.
-  if (has_been_current_ && !member_.is_leader() && !needs_leader)
-    if (const auto request = reads_.advance(
-            {s_.service.newest_get(), member_.leader(), member_.applied().index}, now()))
-      member_.send_note(member_.leader(), encode_note(*request, member_.level()));
-  const bool leaves_them =
-      has_leader && !member_.is_leader() && !relay_.is_busy()
-      && (needs_leader || reads_.is_withdrawn(now()) || reluctance() != raft::reluctance::none);
-  const bool takes_gets = has_been_current_ && !leaves_them;
-  s_.service.take_gets_as_follower(takes_gets ? &s_.setup.config : nullptr);
-  if (reads_.is_withdrawn(now())) s_.alarm.not_after(reads_.withdrawn_until());
-  if (!takes_gets || member_.is_leader() || needs_leader) return;
-  s_.service.serve_gets_as_follower(s_.core, *commits_, reads_.readable());
-  s_.alarm.not_after(reads_.next_due());
+  gets_.advance(
+      {is_able ? commits_ : nullptr, relay_.is_busy(), reluctance() != raft::reluctance::none});
 }
 
 void stream_replica::begin_recall() {
@@ -479,7 +462,7 @@ void stream_replica::stop_leading() {
     return drop_files();
   }
   end_leadership();
-  has_been_current_ = true;
+  gets_.on_end_of_lead();
   files_->follow();
   s_.turns.soon();
 }
@@ -501,7 +484,8 @@ raft::reluctance stream_replica::reluctance() const {
   if (failure_ != none) return failure_;
   if (room_.is_disk_full() || room_.is_at_limit()) return full_disk;
   if (is_finishing_ || tools_.is_leaving()) return leaving;
-  return pace_.is_slow(now()) || is_cut_off() || is_unfit_for_update() ? slow_disk : none;
+  const bool has_slow_disk = pace_.is_slow(now()) || port_.stands_aside();
+  return has_slow_disk || is_cut_off() || is_unfit_for_update() ? slow_disk : none;
 }
 
 bool stream_replica::is_unfit_for_update() const {
@@ -564,7 +548,7 @@ void stream_replica::finish(bool is_deleted) {
     relay_.give_up(true);
   }
   if (leader_) return;
-  s_.service.take_gets_as_follower(nullptr);
+  gets_.withdraw();
   // Its leader must not wait for it to take over.
   member_.set_reluctance(reluctance());
   member_.advance();

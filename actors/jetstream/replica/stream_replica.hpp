@@ -16,8 +16,8 @@
 #include "actors/jetstream/handover/message_relay.hpp"
 #include "actors/jetstream/repair/patch_server.hpp"
 #include "actors/jetstream/repair/replica_repair.hpp"
+#include "actors/jetstream/replica/follower_gets.hpp"
 #include "actors/jetstream/replica/id_recall.hpp"
-#include "actors/jetstream/replica/read_gate.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/replica_room.hpp"
 #include "actors/jetstream/replica/slice_gate.hpp"
@@ -119,7 +119,7 @@ private:
   patch_server patches_;
   id_recall recall_{stream_seq{}};
   message_relay relay_{s_, member_, port_};
-  read_gate reads_;
+  follower_gets gets_{s_, member_, port_};
   disk_pace pace_;
   replica_room room_{s_, member_, port_};
   // These while it has files; a follower only if they have no flaws.
@@ -136,7 +136,6 @@ private:
   lead_offer offer_{s_, member_, handover_};
   bool is_finishing_ = false, is_log_full_ = false;
   bool is_reopening_for_update_ = false;              // until it has caught up again
-  bool has_been_current_ = false;                     // with these files
   raft::reluctance failure_ = raft::reluctance::none; // of a write
   bool is_reading_ = false;                           // for a peer
 };

@@ -19,13 +19,17 @@ leader_watch::event watch_leader(const group_view& group, leader_watch& watch) {
   return what;
 }
 
-bool counts_as_current(const group_view& group, bool is_ready, election_grace& grace) {
+bool counts_as_current(const group_view& group, bool is_ready, election_grace& grace,
+                       bool is_near) {
   using state = election_grace::state;
   const raft::group_member& member = group.member;
   const auto is_up = [&](raft::node_id n) { return n == member.self() || group.port.is_up(n); };
   state found = state::faulty;
-  if (is_ready && !member.is_receiving() && !member.needs_transfer() && !member.is_in_doubt()) {
-    if (member.leader() != raft::node_id{} && member.is_current()) found = state::current;
+  const bool is_fit = group.port.is_fit() || !member.has_log();
+  if (is_ready && is_fit && !member.is_receiving() && !member.needs_transfer()
+      && !member.is_in_doubt()) {
+    if (member.leader() != raft::node_id{} && member.is_current() && is_near)
+      found = state::current;
     else if (member.members().is_voter(member.self())
              && std::ranges::all_of(member.members().voters, is_up))
       found = state::electing;

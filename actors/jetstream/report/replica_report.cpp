@@ -56,7 +56,8 @@ void replica_report::on_turn(standing now) {
               s_.setup.config.name);
   if (what == leader_watch::event::quorum_lost || what == leader_watch::event::quorum_still_lost)
     advise_lost_quorum();
-  s_.alarm.not_after(std::min({watch_.next_due(), grace_.next_due(), transit_.next_due()}));
+  s_.alarm.not_after(
+      std::min({watch_.next_due(), grace_.next_due(), transit_.next_due(), distance_.next_due()}));
   advisories_.send_some(s_, group_);
 }
 
@@ -104,21 +105,34 @@ bool replica_report::lacks_former_peer() const {
   return s_.setup.place.wish && std::ranges::any_of(s_.setup.place.wish->origin, is_down);
 }
 
+commit_distance::state replica_report::measure_distance() {
+  const raft::group_member& member = group_.member;
+  if (member.is_current())
+    return distance_.step(member.progress_of_leader().commit, member.applied().index,
+                          group_.port.home().now());
+  distance_ = {};
+  return commit_distance::state::unknown;
+}
+
 void replica_report::report_health() {
   const raft::group_member& member = group_.member;
+  const commit_distance::state distance = measure_distance();
+  const bool is_near = distance == commit_distance::state::near;
   std::string_view trouble;
   if (has_hole_) trouble = observe::hole_trouble;
   else if (member.is_receiving() || member.needs_transfer()) trouble = "stream catching up";
   else if (member.leader() == raft::node_id{}) trouble = "group has no leader";
   else if (member.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member.is_current()) trouble = "group node unhealthy";
+  else if (!is_near) trouble = "stream catching up";
   else if (is_recalling_ids_) trouble = "replica is fetching message ids";
   const transit_grace::standing found{.is_current = trouble.empty(),
                                       .is_voter = member.members().is_voter(member.self()),
                                       .is_changing = s_.setup.place.wish != nullptr};
   const bool is_in_transit = transit_.step(found, group_.port.home().now()) && !has_hole_
                              && !is_blocked_ && !lacks_former_peer();
-  if (counts_as_current(group_, !has_hole_ && !is_recalling_ids_, grace_)) trouble = {};
+  const bool is_ready = !has_hole_ && !is_recalling_ids_ && distance != commit_distance::state::far;
+  if (counts_as_current(group_, is_ready, grace_, is_near)) trouble = {};
   if (is_blocked_ && !has_hole_) trouble = "its server has no room for more messages";
   if (trouble == trouble_ && is_in_transit == is_in_transit_) return;
   trouble_ = trouble;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/jetstream/report/commit_distance.hpp"
 #include "actors/jetstream/report/election_grace.hpp"
 #include "actors/jetstream/report/group_advisories.hpp"
 #include "actors/jetstream/report/leader_watch.hpp"
@@ -51,6 +52,7 @@ public:
   std::vector<consumer_info> stored_consumers() const;
 
 private:
+  commit_distance::state measure_distance();
   void report_health();
   bool lacks_former_peer() const;
   void advise_lost_quorum();
@@ -60,6 +62,7 @@ private:
   group_view group_;
   const std::optional<storage::replica_files>& files_;
   leader_watch watch_;
+  commit_distance distance_;
   election_grace grace_;
   transit_grace transit_;
   group_advisories advisories_;

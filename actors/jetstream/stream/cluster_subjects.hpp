@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "protocol/peer/handover_group.hpp"
+#include "protocol/peer/publish_group.hpp"
 #include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
@@ -36,8 +37,7 @@ inline bool is_answer_subject(std::string_view subject) {
 /// Nothing is published here. A node subscribes while it serves the stream, so other nodes learn of
 /// a leader on the account's route, together with the interest in the stream's subjects.
 inline std::string leader_subject(std::uint64_t stream, raft::node_id node) {
-  return std::string(raft::subject_prefix) + "L." + std::to_string(stream) + '.'
-         + raft::to_text(node);
+  return leader_subject_of(publish_group(stream), raft::to_text(node));
 }
 
 /// Exactly one node takes each message, even while two believe that they lead.

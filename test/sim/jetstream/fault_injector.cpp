@@ -42,9 +42,13 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
     if (world.below(3) != 0) kinds_.push_back(kind);
   if (!shape.faults.empty()) kinds_ = shape.faults;
   allow_actor_failures();
+  world.on_fatal = std::bind_front(&fault_injector::on_fatal, this);
 }
 
-fault_injector::~fault_injector() { forbid_actor_failures(); }
+fault_injector::~fault_injector() {
+  world_.on_fatal = nullptr;
+  forbid_actor_failures();
+}
 
 void fault_injector::strike() { strike(world_.below(world_.servers.size())); }
 
@@ -68,7 +72,7 @@ void fault_injector::end() {
   while (world_.time < calm_from_);
   has_ended_ = true;
   // A round of the scrubbers, or the next attempt to store a configuration.
-  if (!damaged_.empty() || !filled_.empty()) world_.run_until(world_.time + 5s);
+  if (!damaged_.empty() || !filled_.empty() || !erring_.empty()) world_.run_until(world_.time + 5s);
 }
 
 void fault_injector::strike(size_t node) {
@@ -95,7 +99,8 @@ void fault_injector::restart_after(nanos duration, size_t node) {
     if (world_.servers[node]) return;
     world_.trace(host_of_node(node), "starts");
     if (shape_.is_in_memory) ++losses_[node];
-    world_.hosts[node].disk.files().space = UINT64_MAX;
+    storage::test::faulty_file_system& files = world_.hosts[node].disk.files();
+    files.space = files.fail_sync_after = files.drop_sync_after = UINT64_MAX;
     world_.start(node);
     if (forgetful_.contains(node)) look_for_doubt(node, 25);
   });
@@ -114,6 +119,8 @@ void fault_injector::begin(rare_path kind, size_t node, nanos duration) {
   if (kind >= rare_path::failed_stream && kind <= rare_path::failed_meta)
     return server.process.after(0ns, [this, kind, &server] { fail_actors(kind, server); });
   if (kind == rare_path::full_disk) return fill_disk(node, duration);
+  if (kind == rare_path::hanging_disk) return hang_disk(node, 3 * duration);
+  if (kind == rare_path::disk_errors) return fail_syncs(node, duration);
   if (kind == rare_path::node_at_limit) return exceed_limits(node, 2 * duration);
   if (kind == rare_path::shifting_majority) return shift_majority(node, duration);
   if ((kind == rare_path::kill || kind == rare_path::clean_restart) && !may_restart(node)) return;
@@ -343,6 +350,42 @@ void fault_injector::fill_disk(size_t node, nanos duration) {
   end_after(duration, [&host] { host.disk.files().space = UINT64_MAX; });
 }
 
+/// Of this node, and sometimes of all.
+void fault_injector::hang_disk(size_t node, nanos duration) {
+  const bool hits_all = world_.below(4) == 0;
+  for (size_t one = 0; one < world_.hosts.size(); ++one) {
+    if (one != node && !hits_all) continue;
+    note(rare_path::hanging_disk, one);
+    ++world_.hosts[one].disk_hangs;
+    end_after(duration, [this, one] { --world_.hosts[one].disk_hangs; });
+  }
+}
+
+/// Either all syncs fail, or one drops its bytes as Linux does. A later power cut then shows
+/// whether the server has trusted the next sync.
+void fault_injector::fail_syncs(size_t node, nanos duration) {
+  if (!may_restart(node)) return;
+  note(rare_path::disk_errors, node);
+  erring_.insert(node);
+  storage::test::faulty_file_system& files = world_.hosts[node].disk.files();
+  (world_.below(2) == 0 ? files.fail_sync_after : files.drop_sync_after) = files.calls();
+  // A pause or a hang may put the server's end off.
+  if (shape_.is_in_memory) restarted_by_ = std::max(restarted_by_, world_.time + duration + 20s);
+  end_after(duration, [this, node] {
+    storage::test::faulty_file_system& now = world_.hosts[node].disk.files();
+    now.fail_sync_after = now.drop_sync_after = UINT64_MAX;
+  });
+}
+
+/// Plays the node actor and the service manager.
+void fault_injector::on_fatal(size_t node, const std::string& why) {
+  if (!erring_.contains(node)) return world_.fail(host_of_node(node) + " stops: " + why);
+  note(rare_path::exit_for_log, node);
+  world_.servers[node]->finish_streams();
+  stop_cleanly(*world_.servers[node]);
+  restart_after(world_.up_to(1s), node);
+}
+
 /// As by streams of their own, on this node and half of the time on others too: just, beyond the
 /// grace of a follower, or beyond its overdraft.
 void fault_injector::exceed_limits(size_t node, nanos duration) {
@@ -378,7 +421,10 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
   if (restored_.contains(node) && !says("has forked")
       && (says("on an old copy of its store:") || says("/quarantine/")))
     return true;
-  if (says("a majority of its replicas")) return !filled_.empty();
+  if (says("a majority of its replicas")) return !filled_.empty() || !erring_.empty();
+  if (erring_.contains(node)
+      && (says("input/output error") || says("no space") || says("disk is full")))
+    return true;
   return (filled_.contains(node) && (says("no space") || says("disk is full")))
          || (damaged_.contains(node)
              && (says("/quarantine/") || says("differs from its group")

@@ -54,6 +54,9 @@ private:
   void damage_files(rare_path kind, size_t node, nanos duration);
   void damage_file(rare_path kind, size_t node, const std::string& path);
   void fill_disk(size_t node, nanos duration);
+  void hang_disk(size_t node, nanos duration);
+  void fail_syncs(size_t node, nanos duration);
+  void on_fatal(size_t node, const std::string& why);
   void exceed_limits(size_t node, nanos duration);
   void shift_majority(size_t lagging, nanos duration);
   void isolate(size_t node, nanos duration);
@@ -75,7 +78,7 @@ private:
   cluster_simulation& world_;
   const jetstream_shape& shape_;
   std::vector<rare_path> kinds_;
-  std::set<size_t> forgetful_, filled_;
+  std::set<size_t> forgetful_, filled_, erring_;
   std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
   std::vector<size_t> losses_;
   std::set<size_t> restored_;                               // on an old copy

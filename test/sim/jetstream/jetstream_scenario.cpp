@@ -59,6 +59,7 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
     }
     if (is_in_text("metadata leader") && !elected.emplace(text).second)
       ++world.paths[rare_path::meta_failover];
+    if (is_in_text("this node is unfit")) ++world.paths[rare_path::unfit_node];
     if (is_in_text("is behind the log") || is_in_text("is being repaired"))
       faults.on_transfer(node);
     if (faults.explains(node, text)) return;

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <set>
 #include <vector>
@@ -22,6 +23,8 @@ const jetstream_shape three_in_memory{
 
 std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   using enum rare_path;
+  if (std::ranges::count(shape.faults, hanging_disk) > 0)
+    return {hanging_disk, disk_errors, unfit_node, exit_for_log, one_way_partition, power_cut};
   if (!shape.faults.empty()) return shape.faults;
   if (shape.toggles_paging) return {missed_page, end_of_paging};
   if (shape.changes_releases)
@@ -160,6 +163,18 @@ TEST_CASE("simulated JetStream: nodes at their limits", "[jetstream][replicas][s
   jetstream_shape shape = three_replicas;
   shape.faults = {node_at_limit, node_at_limit, node_at_limit, full_disk, kill, partition};
   search_seeds(shape, TROUPE_SIM_SEEDS / 8);
+}
+
+TEST_CASE("simulated JetStream: disks hang or fail, and machines fall silent",
+          "[jetstream][replicas][search]") {
+  using enum rare_path;
+  const std::array<jetstream_shape, 3> shapes{
+      three_replicas, three_in_memory,
+      jetstream_shape{.nodes = 5, .jetstream_nodes = 4, .replicas = 3}};
+  for (jetstream_shape shape : shapes) {
+    shape.faults = {hanging_disk, hanging_disk, disk_errors, pause, one_way_partition, power_cut};
+    search_seeds(shape, TROUPE_SIM_SEEDS / 8);
+  }
 }
 
 TEST_CASE("simulated JetStream: actors fail", "[jetstream][replicas][search]") {

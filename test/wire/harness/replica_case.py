@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterable
 from typing import Any
 
+from .balancer import Balancer
 from .case import WireCase
 from .consumers import LONG, Reader
 from .jetstream import Asker, StreamCase, header
@@ -74,6 +75,17 @@ class ReplicaCase(StreamCase):
         self.addCleanup(self.cluster.stop)
         self._callers: dict[Server, Caller] = {}
         return self.cluster.nodes
+
+    def plan_behind_lines(self, configs: Iterable[str]) -> list[Balancer]:
+        """Plans nodes whose routes pass proxies, and returns those. Their `rate` slows the routes down."""
+        nodes = self.plan(configs)
+        lines = [self.enterContext(Balancer()).serve(int(node.url.rsplit(":")[-1])) for node in nodes]
+        fronts = [Node(node.name, "", "") for node in nodes]
+        for node, line, front in zip(nodes, lines, fronts, strict=True):
+            front.url = f"nats://127.0.0.1:{line.port}"
+            node.routes = [other for other in fronts if other is not front]
+            node.cluster_options = f'advertise: "127.0.0.1:{line.port}", compression: off'
+        return lines
 
     def form(self, config: str = ON, size: int = 3) -> list[Node]:
         nodes = self.plan([config] * size)
