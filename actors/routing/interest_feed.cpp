@@ -62,8 +62,10 @@ void interest_feed::take_in(const interest_batch_ptr& batch) {
       if (core.reads_shared_interest()) core.notice(change);
       else core.apply(batch->from, change);
     }
-    for (const interest_change& change : batch->changes)
+    for (const interest_change& change : batch->changes) {
       if (is_publish_group(change.queue)) shard_.note_group_interest(change.subject, change.queue);
+      shard_.note_repeat_interest(change.subject, change.queue);
+    }
     if (on_private_ && batch->from >= shard_.links_place_)
       for (const interest_change& change : batch->changes)
         if (is_private_subject(change.subject)) on_private_(change);

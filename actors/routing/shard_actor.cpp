@@ -15,6 +15,7 @@
 #include "actors/routing/handover_order.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/publish_sender.hpp"
+#include "actors/routing/request_repeater.hpp"
 #include "actors/routing/untaken_watch.hpp"
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
@@ -109,6 +110,7 @@ void shard_actor::on_exit() {
   peers_.reset();
   links_.reset();
   sender_.reset();
+  repeater_.reset();
   has_answers_ = false;
   for (auto& batch : outgoing_) batch = nullptr;
   outgoing_set_ = 0;
@@ -137,6 +139,7 @@ subscription* shard_actor::subscribe_gate(subscriber* owner, std::string_view su
   try {
     if (core_.has_interest_changes()) publish_at_turn_end();
     if (is_publish_group(queue)) note_group_interest(subject, queue);
+    note_repeat_interest(subject, queue);
   } catch (...) {
     if (sub) core_.unsubscribe(sub);  // its owner does not know of it
     throw;
@@ -154,6 +157,11 @@ void shard_actor::unsubscribe(subscription* sub) {
   traffic_.subscriptions.sub(1);
   const bool is_of_stream = sender_ && sub->in_queue() && is_publish_group(core_.queue_of(*sub));
   const std::string group(is_of_stream ? core_.queue_of(*sub) : "");
+  if (repeater_ && sub->in_queue() && is_repeat_group(core_.queue_of(*sub))) {
+    std::string subject;
+    core_.subject_of(*sub, subject);
+    repeater_->on_interest(subject);
+  }
   core_.unsubscribe(sub);
   if (is_of_stream) sender_->on_interest(group);
   if (core_.has_interest_changes()) publish_at_turn_end();
@@ -208,6 +216,8 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   const match_result& r = core_.match(m.subject);
   if (r.remote_plain >> links_place_ > 1) [[unlikely]]
     return publish_diverted(m, from, chain);
+  if (m.subject.starts_with("$JS.")) [[unlikely]]
+    request_repeater::on_publish(*this, m, r);
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues)
     delivered |= is_publish_group(q.name) ? publish_to_stream(r, q, m) : deliver_queue(q, m, 0);
@@ -462,6 +472,7 @@ void shard_actor::publish_gathered() {
   if (!expired_.empty()) remove_expired();
   if (!peers_) return;
   if (sender_) sender_->at_turn_end();
+  if (repeater_) repeater_->at_turn_end();
   send_interest();
   for (uint64_t left = outgoing_set_; left != 0; left &= left - 1)
     send_batch(static_cast<reactor_index>(std::countr_zero(left)));

@@ -31,6 +31,7 @@ namespace troupe::routing {
 
 class exchange;
 class publish_sender;
+class request_repeater;
 struct request_chain;
 
 /// What the shards of one account share: read by all, counters written by relaxed stores.
@@ -122,6 +123,9 @@ public:
   std::string_view stamp_for_link(const match_result& r, std::string_view group, const message& m);
   /// Answers a link's message that has come after its leader has handed over.
   void refuse_late(std::string_view group, const message& m);
+  /// Keeps a leaf connection's ack or pull for its stream's next leader, as a publish here does.
+  /// Never within a match.
+  void keep_for_next_leader(const message& m);
   /// Only streams want the subject, and each is between two leaders. Never within a match.
   bool awaits_leader(std::string_view subject);
   shard_core& core() { return core_; }
@@ -142,6 +146,7 @@ protected:
 private:
   friend class interest_feed;
   friend class publish_sender;
+  friend class request_repeater;
   using producer_list = std::vector<producer*>;
 
   bool deliver_plain(const match_result& r, const message& m);
@@ -175,6 +180,7 @@ private:
 
   publish_sender& sender();
   void note_group_interest(std::string_view subject, std::string_view queue);
+  void note_repeat_interest(std::string_view subject, std::string_view queue);
   bool publish_to_stream(const match_result& r, const queue_match& q, const message& m);
   /// To that group alone. False: it does not want the subject.
   bool send_to_group(std::string_view group, const message& m, const publish_stamp& stamp);
@@ -214,6 +220,7 @@ private:
   cache_timer cache_timer_;
   std::atomic<bool> is_open_{false};
   std::unique_ptr<publish_sender> sender_;
+  std::unique_ptr<request_repeater> repeater_;
   publish_stamp stamp_;
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/jetstream/repeated_requests.hpp"
 #include "protocol/peer/publish_group.hpp"
 #include "protocol/subject/private_subject.hpp"
 
@@ -42,15 +43,17 @@ void shard_peers::announce(std::span<const interest_batch_ptr> batches) {
 /// Changes the table. Returns the set of places that need a message about it.
 uint64_t shard_peers::commit(std::span<const interest_batch_ptr> batches) {
   bool has_stream = false;
+  bool has_leader = false;
   bool has_private = false;
   for (const interest_batch_ptr& batch : batches)
     for (const interest_change& one : batch->changes) {
       has_stream |= is_publish_group(one.queue) && one.subject.starts_with(probe_prefix);
+      has_leader |= is_repeat_group(one.queue);
       has_private |= batch->from >= links_place() && is_private_subject(one.subject);
     }
   if (has_stream) has_seen_streams_.store(true);
   const uint64_t watchers = shared_->commit(batches);
-  if (has_stream) return ~uint64_t{0};
+  if (has_stream || has_leader) return ~uint64_t{0};
   return watchers | place_bit(links_place()) | (has_private ? private_watchers_.load() : 0);
 }
 

@@ -1,6 +1,7 @@
-// The part of `shard_actor` that routes the messages of publish groups.
+// The part of `shard_actor` that routes the messages of publish groups and repeat groups.
 #include "actors/routing/handover_order.hpp"
 #include "actors/routing/publish_sender.hpp"
+#include "actors/routing/request_repeater.hpp"
 #include "actors/routing/shard_actor.hpp"
 #include "protocol/rollback.hpp"
 
@@ -15,6 +16,15 @@ publish_sender& shard_actor::sender() {
 
 void shard_actor::note_group_interest(std::string_view subject, std::string_view queue) {
   if (peers_ && subject.starts_with(probe_prefix)) sender().on_interest(queue);
+}
+
+void shard_actor::note_repeat_interest(std::string_view subject, std::string_view queue) {
+  if (repeater_ && is_repeat_group(queue)) repeater_->on_interest(subject);
+}
+
+void shard_actor::keep_for_next_leader(const message& m) {
+  if (peers_ && m.subject.starts_with("$JS."))
+    request_repeater::on_publish(*this, m, core_.match(m.subject));
 }
 
 bool shard_actor::deliver_stamped(const queue_match& q, const message& m,
