@@ -187,8 +187,27 @@ void consumer_actor::on_ack(const routing::message& m, std::string_view body, st
   const bool is_behind = !waiting_acks_.empty() && waiting_acks_.has_one_for(about());
   const worker_ptr worker = body.starts_with("+NXT") ? worker_of(value(m.producer.id)) : nullptr;
   if (!is_behind && take_ack(m.subject, m.reply, body, path, worker, now)) return;
-  const waiting_acks::verdict verdict = waiting_acks_.add(
+  wait_for_read(
       {std::string(m.subject), std::string(m.reply), std::string(body), about(), path, worker});
+}
+
+void consumer_actor::take_repeated_ack(const repeated_request& ack, std::int64_t sent_at) {
+  const auto scope = request_scope::of(ack.headers());
+  if (scope && !scope->has_owner(consumer_owner(core_->config()))) return;
+  const std::string_view body = scope ? scoped_ack_body(ack.body()) : ack.body();
+  const stream_seq about{parse_ack_subject(ack.subject).value_or(ack_subject{}).stream_seq};
+  try {
+    const std::int64_t now = read_clock(core_->clock(), home());
+    if (waiting_acks_.has_one_for(about)
+        || core_->on_repeated_ack(ack.subject, body, sent_at, now) == ack_outcome::needs_read)
+      wait_for_read({std::string(ack.subject), {}, std::string(body), about, {}, {}, sent_at});
+  } catch (const std::exception&) {
+    fail(std::current_exception());
+  }
+}
+
+void consumer_actor::wait_for_read(waiting_acks::ack one) {
+  const waiting_acks::verdict verdict = waiting_acks_.add(std::move(one));
   if (verdict == waiting_acks::verdict::waits) return wake();
   observe::record_dropped_acks(tools_.bus.account_name(), tools_.settings.stream, core_->name(), 1);
   if (verdict == waiting_acks::verdict::dropped_warn)
@@ -237,7 +256,9 @@ delivery_step consumer_actor::run(std::int64_t& budget, std::int64_t now) {
   if (failure_) std::rethrow_exception(failure_);
   workers_.on_time(home().now());
   const auto take = [&](const waiting_acks::ack& one) {
-    return take_ack(one.subject, one.reply, one.body, one.path, one.worker, now);
+    if (!one.sent_at) return take_ack(one.subject, one.reply, one.body, one.path, one.worker, now);
+    return core_->on_repeated_ack(one.subject, one.body, *one.sent_at, now)
+           != ack_outcome::needs_read;
   };
   const delivery_step step = reads_.run([&] { return waiting_acks_.take_some(budget, take); },
                                         [&] { return deliver_slice(budget, now); });

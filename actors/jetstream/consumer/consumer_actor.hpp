@@ -17,6 +17,7 @@
 #include "actors/jetstream/consumer/worker_pacing.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/reactor/pinned_actor.hpp"
+#include "protocol/jetstream/repeated_requests.hpp"
 
 namespace troupe {
 class client_hub;
@@ -63,6 +64,8 @@ public:
   /// Its subscriptions, and the interest in its deliver subject.
   void follow_config();
   void resume_pull(std::string_view reply, const pull_rest& rest);
+  /// Takes an ack that a worker's server has repeated; see `consumer_core::on_repeated_ack`.
+  void take_repeated_ack(const repeated_request& ack, std::int64_t sent_at);
   /// One slice of deliveries, outside of any match.
   delivery_step run(std::int64_t& budget, std::int64_t now);
   /// It delivers nothing until each hold has been released.
@@ -84,6 +87,7 @@ private:
   void take_contained(const routing::message& m);
   void on_message(const routing::message& m);
   void on_ack(const routing::message& m, std::string_view body, std::int64_t now);
+  void wait_for_read(waiting_acks::ack one);
   /// False: it has to wait for its message.
   bool take_ack(std::string_view subject, std::string_view reply, std::string_view body,
                 ack_path path, const worker_ptr& worker, std::int64_t now);

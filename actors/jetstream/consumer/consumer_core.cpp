@@ -253,6 +253,43 @@ ack_outcome consumer_core::on_ack(std::string_view subject, std::string_view rep
   return confirms ? ack_outcome::confirm : ack_outcome::done;
 }
 
+bool consumer_core::may_be_newer_than_ack(const message& pending, const ack_subject& about,
+                                          std::int64_t sent_at) const {
+  // A message that was held for its key has the consumer sequence of that time.
+  const bool is_other_delivery =
+      about.deliveries == 1 && !order_ && about.consumer_seq != value(pending.consumer);
+  // The time of a reset is not stored, but each pending message was delivered after it.
+  return is_other_delivery || about.deliveries > pending.deliveries || created_ > sent_at
+         || (host_.activities.resets() > 0 && host_.clock.wall(pending.time) > sent_at);
+}
+
+ack_outcome consumer_core::on_repeated_ack(std::string_view subject, std::string_view body,
+                                           std::int64_t sent_at, std::int64_t now) {
+  constexpr ack_path path = ack_path::by_leaf;
+  const std::optional<ack_subject> about = parse_ack_subject(subject);
+  const message* pending = about ? ledger_.pending().find(stream_seq{about->stream_seq}) : nullptr;
+  if (pending == nullptr || may_be_newer_than_ack(*pending, *about, sent_at))
+    return ack_outcome::done;
+  // The message is pending, so no leader has committed this ack, or sent its advisory.
+  const ack_body said = parse_ack(body);
+  if (said.kind == ack_kind::term) return on_ack(subject, {}, body, now, path);
+  if (said.kind == ack_kind::ack || said.kind == ack_kind::next)
+    return on_ack(subject, {}, {}, now, path);
+  // A NAK that has counted has led to another delivery or a new wait, or has left no trace.
+  const std::int64_t waits_since = host_.clock.wall(pending->time);
+  const std::chrono::nanoseconds delay = said.delay.value_or(0ns);
+  if (said.kind != ack_kind::nak || about->deliveries != pending->deliveries
+      || !is_undelayed_start(waits_since)
+      || (naks_back_off_ && delay <= 0ns && waits_since > sent_at))
+    return ack_outcome::done;
+  const ack_verdict verdict = judge_ack(pending->stream, about->time_ns);
+  if (verdict == ack_verdict::unread) return ack_outcome::needs_read;
+  if (verdict == ack_verdict::foreign) return ack_outcome::done;
+  on_nak(*pending, delay, now);
+  wake();
+  return ack_outcome::done;
+}
+
 void consumer_core::on_nak(message m, std::chrono::nanoseconds delay, std::int64_t now) {
   const auto usual = ledger_.pending().wait_after(m.deliveries);
   if (delay > 0ns) ledger_.restart_wait(m, steady(delayed_start(later_by(now, delay - usual))));

@@ -24,6 +24,7 @@
 #include "actors/jetstream/consumer/message_cursor.hpp"
 #include "actors/jetstream/consumer/pull_queue.hpp"
 #include "actors/jetstream/consumer/push_window.hpp"
+#include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/jetstream/consumer_info.hpp"
 
 namespace troupe::jetstream {
@@ -118,6 +119,11 @@ public:
   ack_outcome on_ack(std::string_view subject, std::string_view reply, std::string_view body,
                      std::int64_t now, ack_path path = ack_path::closed,
                      const worker_ptr& worker = {});
+  /// Takes an ack that its worker's server has repeated, if an earlier leader has lost it. The
+  /// worker has sent it at `sent_at` or later. A `+NXT` counts as a plain ack. The path of the
+  /// original is unknown, so the time in the subject always has to be that of the message.
+  ack_outcome on_repeated_ack(std::string_view subject, std::string_view body, std::int64_t sent_at,
+                              std::int64_t now);
   /// Also the answer to a dead letter.
   void on_flow_reply(std::string_view subject, std::string_view headers, std::int64_t now,
                      std::string_view body = {});
@@ -214,6 +220,10 @@ private:
   std::optional<status_line> refusal_of(const pull_request& request, std::int64_t now);
   enum class ack_verdict : std::uint8_t { own, foreign, unread, unknown };
   ack_verdict judge_ack(stream_seq seq, std::int64_t stored_at) const;
+  /// Returns whether `pending` may have been delivered after a creation or a reset that followed
+  /// the ack. Both make the consumer use the ack's subject again.
+  bool may_be_newer_than_ack(const message& pending, const ack_subject& about,
+                             std::int64_t sent_at) const;
   /// `alone`: without the earlier messages, whatever the policy is.
   void acknowledge(stream_seq seq, std::int64_t now, bool alone = false);
   bool is_exhausted(const message& m) const;

@@ -27,6 +27,11 @@ public:
   const consumer_settings& settings() const { return tools_.settings; }
   bool has_work() const { return !ready_.empty(); }
   consumer_actor& actor_of(consumer_core& consumer) const { return *children_.at(&consumer).actor; }
+  /// Returns nullptr if the consumer is missing or stopped.
+  consumer_actor* find_actor(consumer_core* consumer) const {
+    const auto at = children_.find(consumer);
+    return at == children_.end() ? nullptr : at->second.actor;
+  }
   std::size_t ready() const { return ready_.size(); }
   /// Runs consumers until the budget is spent.
   void run(consumer_set& consumers, std::int64_t& budget, std::int64_t now);

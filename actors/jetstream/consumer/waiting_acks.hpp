@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -25,6 +26,7 @@ public:
     stream_seq about;
     ack_path path;
     worker_ptr worker{};
+    std::optional<int64_t> sent_at{}; // of a repeated one
 
     size_t bytes() const { return sizeof(ack) + subject.size() + reply.size() + body.size(); }
   };

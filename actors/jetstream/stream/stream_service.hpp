@@ -78,6 +78,10 @@ public:
   std::vector<carried_pull> take_pulls();
   /// Lets a request wait that an earlier leader or actor has taken.
   void resume_pull(std::string_view consumer, std::string_view reply, const pull_rest& rest);
+  /// Returns the actor of a consumer that is being served, or nullptr.
+  consumer_actor* find_consumer(std::string_view name) {
+    return consumers_ ? supervisor_.find_actor(consumers_->find(name)) : nullptr;
+  }
   /// Stages the positions of the sources and the tenant's changes, whether or not that is due.
   void save_progress();
   void add_pseudo_consumers_to(std::vector<storage::stored_consumer>& out) {
