@@ -410,6 +410,7 @@ void link_shard::take_from_leaf(passage& p, server_link& by) {
   if (observe::is_auditing()) [[unlikely]]
     if (const std::string_view action = audited_action(local_, p.m.subject); !action.empty())
       observe::audit({"leaf:" + by.role().name, {}, {}, account_->name(), action, p.m.subject});
+  local_.keep_for_next_leader(p.m);
   if (!is_passed_on || mapped) route(p);
   if (routing::remote_latency::is_tracked(p.m.subject) && latency_ != nullptr) [[unlikely]]
     latency_->on_routed_reply(*account_, p.m);

@@ -105,6 +105,73 @@ TEST_CASE("waiting pulls: a client that was away at the takeover is told later, 
   CHECK((absent.size() == 1 && absent.contains("b")));
 }
 
+TEST_CASE("waiting pulls: a leader without a list learns them from another replica") {
+  told_pulls f;
+  f.pull("a");
+  f.pull("b");
+  const raft::term_number next{3};
+  CHECK(f.follower.note_for_leader(raft::term_number{2}) == nullptr);
+  waiting_pulls started;
+  CHECK(started.take_over(raft::term_number{2}, next, 5s).empty());
+  started.on_pull({"b", "C", f.mark, &f.request}, 5s);
+  SECTION("ahead of the new leader's first list") {}
+  SECTION("behind it") { f.follower.on_note(started.take_list({}, false, 5s), true, 5s); }
+  REQUIRE(f.follower.note_for_leader(next) != nullptr);
+  f.follower.on_note_sent(false);
+  REQUIRE(f.follower.note_for_leader(next) != nullptr);
+  started.on_note(*f.follower.note_for_leader(next), false, 5s);
+  f.follower.on_note_sent(true);
+  CHECK(f.follower.note_for_leader(next) == nullptr);
+
+  const waiting_pulls::inbox_map handed_in = started.take_handed_in();
+  REQUIRE(handed_in.size() == 1);
+  CHECK(handed_in.at("a").pulls.empty());
+  CHECK(handed_in.at("a").batch == 10);
+  CHECK(started.settle("a"));
+  CHECK_FALSE(started.settle("a"));
+  CHECK_FALSE(started.settle("b"));
+}
+
+TEST_CASE("waiting pulls: those that are handed in leave an elected replica's own list alone") {
+  told_pulls f;
+  f.pull("a");
+  REQUIRE(f.leader.note_for_leader(raft::term_number{9}) != nullptr);
+  f.follower.on_note(*f.leader.note_for_leader(raft::term_number{9}), false, 0s);
+  CHECK(f.taken().at("a").pulls.size() == 1);
+}
+
+TEST_CASE("waiting pulls: a repeated pull is lost only if the leader knows that it lacks it") {
+  told_pulls f;
+  f.pull("served");
+  f.leader.take_list({}, false, 1s);
+  f.leader.take_list({}, false, 2s);
+  CHECK_FALSE(f.leader.may_be_lost("served", 2s, 2s));
+  CHECK(f.leader.may_be_lost("other", 2s, 2s));
+  CHECK_FALSE(f.leader.may_be_lost("other", 2s, 61s));
+  for (int i = 0; i < 5000; ++i)
+    f.leader.on_pull({std::to_string(i), "C"}, 3s);
+  CHECK(f.leader.may_be_lost("other", 2s, 4s));
+  CHECK_FALSE(f.leader.may_be_lost("other", 1s, 4s));
+
+  f.list(true);
+  f.follower.take_over(raft::term_number{2}, raft::term_number{3}, 5s);
+  CHECK(f.follower.follows_handover());
+  CHECK_FALSE(f.follower.may_be_lost("other", 1s, 5s));
+}
+
+TEST_CASE("waiting pulls: a repeated pull is ended unless its original follows at once") {
+  told_pulls f;
+  f.leader.take_list({}, false, 0s);
+  f.leader.on_lost("lost", "C", f.request, 0s);
+  f.leader.on_lost("parked", "C", f.request, 50ms);
+  CHECK(f.leader.next_due() == 150ms);
+  CHECK(f.leader.take_lost(149ms).empty());
+  f.pull("parked");
+  const waiting_pulls::inbox_map lost = f.leader.take_lost(150ms);
+  REQUIRE(lost.size() == 1);
+  CHECK(lost.at("lost").batch == 10);
+}
+
 TEST_CASE("waiting pulls: a client with heartbeats gets its counts back") {
   const auto timeout = [](int batch, int bytes) {
     return status_headers(pull_statuses::request_timeout, batch, bytes);

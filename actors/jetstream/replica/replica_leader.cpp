@@ -8,7 +8,11 @@
 #include <vector>
 
 #include "actors/jetstream/replica/replica_rules.hpp"
+#include "actors/jetstream/stream/read_clock.hpp"
 #include "protocol/invariant.hpp"
+#include "protocol/jetstream/ack_body.hpp"
+#include "protocol/jetstream/repeated_requests.hpp"
+#include "protocol/jetstream/scope_header.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -24,9 +28,19 @@ constexpr std::chrono::microseconds wait_per_reopened_message{3};
 
 } // namespace
 
+void hand_in_pulls(waiting_pulls& pulls, raft::group_member& member) {
+  if (member.is_leader() || member.leader() == raft::node_id{}) return;
+  if (const pulls_note* note = pulls.note_for_leader(member.term()))
+    pulls.on_note_sent(member.send_note(member.leader(), encode_note(*note, member.level())));
+}
+
 replica_leader::replica_leader(const replica_parts& stream, const leader_parts& group)
     : s_(stream), g_(group), term_(g_.member.term()),
-      log_(g_.commits, s_.core.store().totals().last) {
+      log_(g_.commits, s_.core.store().totals().last),
+      repeat_group_(repeat_group(value(s_.setup.group->id),
+                                 static_cast<std::uint64_t>(s_.turns.home().now().count()))),
+      repeats_(
+          s_.bus, [this](const routing::message& m) { take_repeats(m); }, repeat_group_) {
   const std::vector<storage::stored_consumer> stored = g_.files.consumers();
   load_config(stored);
   const waiting_pulls::inbox_map earlier =
@@ -49,12 +63,14 @@ void replica_leader::take_pulls(const std::string& reply, const pull_inbox& inbo
   const consumer_core* consumer = s_.service.consumers()->find(inbox.consumer);
   if (inbox.pulls.empty() || consumer == nullptr || consumer->mark() != inbox.mark)
     return end_pulls(reply, inbox);
+  g_.pulls.settle(reply);
   for (const pull_rest& one : inbox.pulls)
     s_.service.resume_pull(inbox.consumer, reply, one);
   g_.pulls.keep_awaited(reply, inbox);
 }
 
 void replica_leader::end_pulls(const std::string& reply, const pull_inbox& inbox) {
+  if (!g_.pulls.settle(reply)) return;
   const consumer_core* consumer = s_.service.consumers()->find(inbox.consumer);
   const bool has_limits =
       consumer != nullptr && (consumer->config().max_batch > 0 || consumer->config().max_bytes > 0);
@@ -66,7 +82,45 @@ void replica_leader::end_pulls(const std::string& reply, const pull_inbox& inbox
   g_.pulls.keep_awaited(reply, inbox);
 }
 
+void replica_leader::ask_for_repeats() {
+  // Below that level a leader cannot tell a handover from a failover.
+  if (asked_at_ || s_.service.consumers()->all().empty() || g_.member.level() < resumed_pulls.since)
+    return;
+  asked_at_ = steady_now();
+  repeats_.set_private({std::string(repeat_subject_prefix) + s_.setup.config.name});
+}
+
+void replica_leader::take_repeats(const routing::message& m) {
+  const nanos now = steady_now();
+  const std::int64_t wall = read_clock(s_.core.clock(), s_.turns.home());
+  // Each age was measured after this time, so a delay can only make an ack look older.
+  const std::int64_t asked_at = wall - (now - asked_at_.value_or(now)).count();
+  for (const repeated_request& one : decode_repeats(m.payload)) {
+    const ack_or_pull to = parse_ack_or_pull(one.subject);
+    consumer_actor* consumer =
+        to.stream == s_.setup.config.name ? s_.service.find_consumer(to.consumer) : nullptr;
+    if (consumer == nullptr) continue;
+    const ack_body said = to.is_pull ? ack_body{ack_kind::next, std::nullopt, one.body(), false}
+                                     : parse_ack(scoped_ack_body(one.body()));
+    // The relay of a handover may still bring the original, and only an ack is idempotent.
+    const bool is_ack = said.kind == ack_kind::ack || said.kind == ack_kind::next;
+    if (!to.is_pull && (is_ack || !g_.pulls.follows_handover()))
+      consumer->take_repeated_ack(one, asked_at - one.age.count());
+    if (said.kind != ack_kind::next || one.reply.empty() || one.age > max_repeated_pull_age
+        || !g_.pulls.may_be_lost(one.reply, one.age, now))
+      continue;
+    // A pull from before the consumer's creation has found no responders.
+    if (wall - one.age.count() < s_.service.consumers()->find(to.consumer)->mark().created)
+      continue;
+    pull_request request;
+    const bool is_malformed = read_pull_request(said.argument, request).has_value();
+    if (!is_malformed) g_.pulls.on_lost(one.reply, to.consumer, request, now);
+  }
+  s_.turns.soon();
+}
+
 replica_leader::~replica_leader() {
+  repeats_.set({});
   s_.service.close();
   s_.bus.drop_notices();
   s_.bus.hold_in(nullptr);
@@ -127,6 +181,7 @@ void replica_leader::work() {
     update_config();
     s_.service.work();
     s_.service.set_alarm();
+    ask_for_repeats();
     tell_pulls();
   }
   // A consumer may have passed over the damaged message; that must not be committed.
@@ -196,7 +251,11 @@ void replica_leader::release() {
 
 void replica_leader::tell_pulls() {
   const nanos now = s_.turns.home().now();
+  for (const auto& [reply, inbox] : g_.pulls.take_handed_in())
+    take_pulls(reply, inbox);
   for (const auto& [reply, inbox] : g_.pulls.take_absent(now))
+    if (s_.bus.has_interest(reply)) end_pulls(reply, inbox);
+  for (const auto& [reply, inbox] : g_.pulls.take_lost(now))
     if (s_.bus.has_interest(reply)) end_pulls(reply, inbox);
   if (g_.pulls.wants_list(log_.stalled_since(), now))
     tell_voters(g_.pulls.take_list(s_.service.list_pulls(), false, now));
@@ -214,6 +273,7 @@ void replica_leader::tell_voters(pulls_note note) {
 
 void replica_leader::drain() {
   if (std::exchange(is_draining_, true)) return;
+  repeats_.set({});
   tell_pulls();
   s_.service.save_progress();
   s_.service.close();
@@ -227,6 +287,7 @@ bool replica_leader::is_clean() const {
 }
 
 void replica_leader::end_requests() {
+  repeats_.set({});
   s_.bus.drop_notices();
   s_.bus.hold_in(nullptr);
   s_.service.end_requests(true);

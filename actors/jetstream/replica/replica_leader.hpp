@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "actors/jetstream/replica/replica_follower.hpp"
 #include "actors/jetstream/replica/replicated_log.hpp"
@@ -29,6 +30,9 @@ struct leader_parts {
   replica_follower& follower;
   waiting_pulls& pulls;
 };
+
+/// Sends the pulls of earlier terms that a follower knows to its leader, once in a term.
+void hand_in_pulls(waiting_pulls& pulls, raft::group_member& member);
 
 class replica_leader final : private routing::producer, private link_waiter {
 public:
@@ -88,6 +92,10 @@ private:
   // Of an earlier leader.
   void take_pulls(const std::string& reply, const pull_inbox& inbox);
   void end_pulls(const std::string& reply, const pull_inbox& inbox);
+  /// Subscribes to the repeats of the workers' servers, once the stream has a consumer.
+  void ask_for_repeats();
+  /// Within a match.
+  void take_repeats(const routing::message& m);
 
   routing::requester_text describe_requester(const routing::requester_view&) const override {
     return {};
@@ -99,6 +107,9 @@ private:
   leader_parts g_;
   raft::term_number term_;
   replicated_log log_;
+  const std::string repeat_group_;
+  bus_subscriptions repeats_;
+  std::optional<nanos> asked_at_; // for the repeats
   storage::consumer_number config_number_{};
   std::uint64_t version_ = 0;                    // of the staged configuration
   std::optional<raft::log_index> version_after_; // the entry that has it, until that is committed

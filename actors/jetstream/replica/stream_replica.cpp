@@ -280,6 +280,7 @@ void stream_replica::end_turn() {
 }
 
 void stream_replica::read_notes() {
+  hand_in_pulls(pulls_, member_);
   for (const raft::group_note& one : member_.take_notes()) {
     if (std::optional<replica_note> note = decode_note(one.body))
       on_note(one.from, std::move(*note));

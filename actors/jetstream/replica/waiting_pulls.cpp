@@ -11,6 +11,11 @@ namespace {
 constexpr std::size_t most_known_pulls = 64 << 10, most_pulls_of_inbox = 512;
 constexpr std::size_t longest_pull_text = 256, most_inboxes_between_lists = 4096;
 constexpr std::chrono::milliseconds pull_list_interval{1000}, time_to_reconnect{1000};
+constexpr std::chrono::milliseconds wait_for_original_pull{100};
+/// A leader records the subjects of its first pulls, to tell them from those that were lost.
+constexpr std::chrono::seconds record_pulls_for{60};
+constexpr std::size_t max_recorded_pulls = 4096;
+constexpr unsigned max_failed_hand_ins = 8;
 constexpr std::chrono::nanoseconds rest_of_expired_pull{1};
 
 pull_inbox with_rest_of_time(pull_inbox inbox, std::chrono::nanoseconds now) {
@@ -19,6 +24,8 @@ pull_inbox with_rest_of_time(pull_inbox inbox, std::chrono::nanoseconds now) {
       one.left.expires = std::max(one.left.expires - now, rest_of_expired_pull);
   return inbox;
 }
+
+std::size_t hash_of_reply(std::string_view reply) { return std::hash<std::string_view>{}(reply); }
 
 /// True if it has grown.
 bool widen_inbox(pull_inbox& inbox, std::int64_t batch, std::int64_t bytes) {
@@ -79,10 +86,35 @@ waiting_pulls::inbox_map waiting_pulls::take_over(raft::term_number previous,
     if (known.term < previous || (!has_last_list_ && std::ranges::any_of(inbox.pulls, has_expired)))
       inbox.pulls.clear();
   }
+  const bool follows_handover = has_last_list_ && term_ >= previous;
   *this = {};
-  term_ = term;
+  term_ = entered_term_ = term;
   list_at_ = nanos::min();
+  records_until_ = now + record_pulls_for;
+  is_leading_ = true;
+  follows_handover_ = follows_handover;
   return all;
+}
+
+bool waiting_pulls::settle(std::string_view reply) {
+  return settled_.size() < 2 * most_known_pulls && settled_.insert(hash_of_reply(reply)).second;
+}
+
+bool waiting_pulls::may_be_lost(std::string_view reply, nanos age, nanos now) const {
+  // A busy leader stops recording early, and can still tell about the pulls from before that.
+  const bool is_recorded = (recorded_ == max_recorded_pulls ? now - age : now) < records_until_;
+  return !follows_handover_ && is_recorded && !known_.contains(reply)
+         && !settled_.contains(hash_of_reply(reply));
+}
+
+void waiting_pulls::on_lost(std::string_view reply, std::string_view consumer,
+                            const pull_request& request, nanos now) {
+  if (lost_.size() >= most_known_pulls || reply.size() > longest_pull_text) return;
+  lost_until_ = now + wait_for_original_pull;
+  pull_inbox& inbox = lost_[std::string(reply)];
+  inbox.consumer = consumer;
+  if (request.idle_heartbeat > nanos{})
+    widen_inbox(inbox, std::max<std::int64_t>(request.batch, 1), request.max_bytes);
 }
 
 void waiting_pulls::keep_awaited(std::string_view reply, const pull_inbox& inbox) {
@@ -91,9 +123,12 @@ void waiting_pulls::keep_awaited(std::string_view reply, const pull_inbox& inbox
 }
 
 void waiting_pulls::on_pull(const pull_event& event, nanos now) {
+  if (now < records_until_ && settle(event.reply) && ++recorded_ == max_recorded_pulls)
+    records_until_ = now;
   known_inbox* known = find_or_add(event.reply, event.consumer, event.mark);
   if (known == nullptr) return;
   if (const auto back = absent_.find(event.reply); back != absent_.end()) absent_.erase(back);
+  if (const auto found = lost_.find(event.reply); found != lost_.end()) lost_.erase(found);
   pull_inbox& inbox = known->inbox;
   const pull_request* request = event.request;
   const bool grows =
@@ -111,6 +146,7 @@ void waiting_pulls::on_pull(const pull_event& event, nanos now) {
 }
 
 void waiting_pulls::on_absent(std::string reply, pull_inbox inbox, nanos now) {
+  if (absent_.size() >= most_known_pulls) return;
   absent_.emplace(std::move(reply), std::move(inbox));
   absent_until_ = now + time_to_reconnect;
 }
@@ -171,10 +207,38 @@ std::optional<pulls_note> waiting_pulls::take_changes(nanos now) {
   return note;
 }
 
+void waiting_pulls::enter_term(raft::term_number term) {
+  if (term <= entered_term_) return;
+  entered_term_ = term;
+  is_leading_ = false;
+  records_until_ = nanos::min();
+  settled_ = std::unordered_set<std::size_t>();
+  handed_in_.clear();
+  lost_.clear();
+  if (known_.empty()) return;
+  failed_sends_ = 0;
+  for_leader_ = {};
+  for (const auto& [reply, known] : known_) {
+    const pull_inbox& inbox = known.inbox;
+    for_leader_.replies.push_back(reply);
+    for_leader_.inboxes.push_back({inbox.consumer, {}, {}, inbox.batch, inbox.max_bytes});
+  }
+}
+
+const pulls_note* waiting_pulls::note_for_leader(raft::term_number term) {
+  enter_term(term);
+  return for_leader_.replies.empty() ? nullptr : &for_leader_;
+}
+
+void waiting_pulls::on_note_sent(bool has_left) {
+  if (has_left || ++failed_sends_ == max_failed_hand_ins) for_leader_ = {};
+}
+
 // A leader's last notes may arrive after its term has ended, and even behind a newer list.
 void waiting_pulls::on_note(pulls_note note, bool is_from_leader, nanos now) {
   const bool is_newest = is_from_leader || (note.term != raft::term_number{} && note.term >= term_);
   if (is_newest) {
+    enter_term(note.term);
     term_ = note.term;
     has_last_list_ = note.is_last;
   }
@@ -194,6 +258,8 @@ void waiting_pulls::on_note(pulls_note note, bool is_from_leader, nanos now) {
     if (known == nullptr) continue;
     known->is_certain = is_newest && !told.pulls.empty();
     widen_inbox(known->inbox, told.batch, told.max_bytes);
+    if (is_leading_ && !is_newest && !follows_handover_ && handed_in_.size() < most_known_pulls)
+      handed_in_.emplace(note.replies[i], known->inbox);
     for (pull_rest& one : told.pulls)
       add_pull(*known, std::move(one), now);
   }

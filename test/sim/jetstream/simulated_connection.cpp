@@ -124,7 +124,8 @@ void simulated_connection::on_answer(size_t to, std::optional<received_message> 
     request& asked = requests_.at(to);
     const bool is_due =
         asked.pull
-            ? asked.pull->take(answer->is_status, leaders_of_pulled_stream(world_, asked.subject))
+            ? asked.pull->take(answer->is_status, leaders_of_pulled_stream(world_, asked.subject),
+                               answer->headers.starts_with("NATS/1.0 409 Leadership Change"))
             : asked.answers_left-- != 0;
     if (!is_due) world_.fail("a request got an answer too many: " + asked.subject);
   }
