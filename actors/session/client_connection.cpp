@@ -116,6 +116,7 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
 }
 
 [[gnu::always_inline]] inline bool client_connection::publish_from(buffer* owner, const op& o) {
+  client_.pacing.on_publish(o.subject);
   const routing::message m{.subject = o.subject,
                            .reply = o.reply,
                            .payload = o.payload,
@@ -226,6 +227,7 @@ bool client_connection::deliver(routing::subscription& sub, const routing::messa
   client_.report.count_delivery(payload.size());
   const size_t bytes = static_cast<size_t>(p - out) + (copy ? 0 : payload.size() + crlf.size());
   client_.pacing.on_written(m, bytes, payload.size(), box.pending(), client_.queued);
+  if (!m.reply.empty()) client_.pacing.on_request(m);
   return true;
 }
 

@@ -129,6 +129,14 @@ void connection_pacing::on_notice(const pace_notice& notice) {
   follow_own_pace();
 }
 
+void connection_pacing::on_request(const routing::message& m) {
+  if (!open_request::is_awaited(m.reply) || m.producer.id == client_.report.id()) return;
+  const uint32_t asker = m.producer.is_remote() ? 0 : static_cast<uint32_t>(value(m.producer.id));
+  const bool was_held = is_held();
+  as_publisher_.on_request(m.reply, asker, client_.home().now());
+  if (was_held && !is_held()) follow_own_pace();
+}
+
 void connection_pacing::on_read(size_t bytes) {
   as_publisher_.on_read(static_cast<int64_t>(bytes), client_.home().now());
   follow_own_pace();

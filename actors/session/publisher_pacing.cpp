@@ -36,6 +36,10 @@ void publisher_pacing::on_lag(const pace_notice& notice, int64_t max_pending) {
   if (!watch_) watch_ = std::make_unique<watch>();
   watch_->max_pending = max_pending;
   ++watch_->lags;
+  if (notice.link == 0 && notice.reader != 0) {
+    watch_->slow_reader = notice.reader;
+    request_.withdraw(notice.reader);
+  }
   // Subscribers behind a slow link have nothing to gain either.
   for (report& one : watch_->reports)
     if (one.link == notice.link
@@ -58,6 +62,12 @@ void publisher_pacing::on_kept_up(const pace_notice& notice, nanos now) {
   };
   const bool takes_first = is_same(first) || (!is_same(second) && first.until <= second.until);
   (takes_first ? first : second) = report{notice.reader, notice.link, now + recent};
+}
+
+void publisher_pacing::on_watched_request(std::string_view reply, uint32_t asker, nanos now) {
+  if (asker != 0 && asker == watch_->slow_reader) return;
+  request_.begin(reply, asker, now + recent);
+  decide(now);
 }
 
 void publisher_pacing::on_read(int64_t bytes, nanos now) {
@@ -119,7 +129,8 @@ nanos publisher_pacing::deadline() const {
 
 void publisher_pacing::decide(nanos now) {
   const watch& w = *watch_;
-  const bool hurried = now < std::max(w.reports[0].until, w.reports[1].until);
+  const bool hurried =
+      now < std::max(w.reports[0].until, w.reports[1].until) || request_.is_open(now);
   const bool patient = !hurried && w.seen_bytes >= probation_bytes;
   waits_for_slow_ = w.lags > 0 && (patient || w.pause > nanos{});
   if (!hurried) haste_ = haste::watched;

@@ -3,7 +3,8 @@
 // A `hold` always stops it. A `lag` starts a watch: its messages are marked, and subscribers that
 // keep up report them. While none does, it waits for slow readers without limit. Otherwise it is
 // hurried and waits as with nats-server: 2 ms for each message that found no room, and at most 10
-// ms for 64 KiB of input.
+// ms for 64 KiB of input. It is also hurried while it owes the answer to a recent request, since
+// that answer comes behind its other messages. A request of the slow reader itself does not count.
 //
 // nats-server counts a reader's progress only when a whole write has ended, and a write is half of
 // max_pending or more. So it closes a reader that stalls a publisher for a quarter of max_pending
@@ -17,7 +18,9 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <string_view>
 
+#include "actors/session/open_request.hpp"
 #include "protocol/pacing.hpp"
 
 namespace troupe {
@@ -34,7 +37,7 @@ public:
   static constexpr nanos stall_per_message = std::chrono::milliseconds(2);
   static constexpr nanos stall_per_read = std::chrono::milliseconds(10);
   static constexpr int64_t read_bytes = int64_t{64} * 1024;
-  /// How long a report counts, and how long a watch outlasts the last `lag`.
+  /// How long a report or a request counts, and how long a watch outlasts the last `lag`.
   static constexpr nanos recent = std::chrono::seconds(5);
   /// A watch has to see this much input before the publisher may wait without limit.
   static constexpr int64_t probation_bytes = read_bytes;
@@ -44,6 +47,13 @@ public:
   haste current() const { return haste_; }
 
   void on_notice(const pace_notice& notice, int64_t max_pending, nanos now);
+  /// The publisher has been sent a request; see `open_request::begin`.
+  void on_request(std::string_view reply, uint32_t asker, nanos now) {
+    if (watch_) on_watched_request(reply, asker, now);
+    else request_.begin(reply, asker, now + recent);
+  }
+  /// For each message that it publishes, before `on_read`.
+  void on_publish(std::string_view subject) { request_.on_publish(subject); }
   /// After input that was handled with a haste other than `none`.
   void on_read(int64_t bytes, nanos now);
   void on_deadline(nanos now);
@@ -57,6 +67,7 @@ private:
   struct watch {
     int64_t max_pending = 0;
     uint32_t lags = 0;
+    uint32_t slow_reader = 0; // the last one on this server that has lagged
     nanos ends{}; // without lags
     int64_t seen_bytes = 0;
     std::array<report, 2> reports{}; // of different readers: one may turn out to be the slow one
@@ -78,11 +89,13 @@ private:
   void on_lag(const pace_notice& notice, int64_t max_pending);
   void on_lag_over(nanos now);
   void on_kept_up(const pace_notice& notice, nanos now);
+  void on_watched_request(std::string_view reply, uint32_t asker, nanos now);
   void extend_pause(nanos now);
   void end_pause(nanos now);
   void decide(nanos now);
 
   std::unique_ptr<watch> watch_;
+  open_request request_; // outside the watch: the lag may begin between request and answer
   uint32_t holds_ = 0;
   haste haste_ = haste::none;
   bool waits_for_slow_ = false;

@@ -203,3 +203,34 @@ TEST_CASE("publisher pacing: the report of a reader that lags later does not cou
   pacing.on_notice({pace_order::lag, 8}, default_pending, 3s);
   CHECK(pacing.waits() != has_other);
 }
+
+TEST_CASE("publisher pacing: a request hurries it until the answer, or for five seconds",
+          "[flow]") {
+  publisher_pacing pacing = held_publisher();
+  pacing.on_request("_INBOX.caller.1", GENERATE(0U, 8U), 1s);
+  CHECK_FALSE(pacing.waits());
+  CHECK(pacing.current() == haste::forced);
+  pacing.on_publish("_INBOX.caller.2");
+  pacing.on_read(1, 5s);
+  CHECK_FALSE(pacing.waits());
+  SECTION("a hold still stops it") { pacing.on_notice({pace_order::hold}, default_pending, 5s); }
+  SECTION("the answer") {
+    pacing.on_publish("_INBOX.caller.1");
+    pacing.on_read(1, 5s);
+  }
+  SECTION("no answer") { pacing.on_read(1, 6s); }
+  CHECK(pacing.waits());
+}
+
+TEST_CASE("publisher pacing: a request counts before a lag too, but not the slow reader's",
+          "[flow]") {
+  const uint32_t asker = GENERATE(7U, 8U);
+  const bool is_early = GENERATE(false, true);
+  publisher_pacing pacing;
+  if (is_early) pacing.on_request("a", asker, 0s);
+  CHECK(pacing.current() == haste::none);
+  pacing.on_notice({pace_order::lag, 7}, default_pending, 1s);
+  pacing.on_read(publisher_pacing::probation_bytes, 1s);
+  if (!is_early) pacing.on_request("a", asker, 2s);
+  CHECK(pacing.waits() == (asker == 7));
+}

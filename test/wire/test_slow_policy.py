@@ -76,6 +76,22 @@ class Adaptive(SlowReaderCase):
             asker.expect(msg("answer", 1))
         self.assertEqual(self.holds(self.server, slow), f'cid {flooder.info["client_id"]}')
 
+    def test_a_service_is_read_once_it_has_a_request(self) -> None:
+        self.server_with()
+        slow, service = self.slow_reader(self.server, "feed"), self.subscribed(self.server, "ask")
+        self.flood(service, "feed")
+        self.holds(self.server, slow)
+        self.client().send(pub("ask", "", "answer")).fence()
+        self.is_evicted(self.server, slow)
+
+    def test_a_request_of_the_slow_reader_leaves_a_service_paced(self) -> None:
+        self.server_with()
+        slow, service = self.slow_reader(self.server, "feed"), self.subscribed(self.server, "ask")
+        slow.send(pub("ask", "", "answer"))
+        service.expect(msg("ask", 1, "", "answer"))
+        self.flood(service, "feed")
+        self.holds(self.server, slow)
+
     def test_a_reader_of_an_imported_stream_alone_stays(self) -> None:
         self.server_with(ACCOUNTS % "")
         slow = self.slow_reader(self.server, "news.>", **A)
@@ -112,6 +128,15 @@ class Consumers(SlowReaderCase):
                 self.push(server)
                 self.is_served(healthy)
                 self.is_evicted(server, slow)
+
+    def test_a_delivery_leaves_a_worker_that_produces_paced(self) -> None:
+        server = self.with_stream("adaptive")
+        slow, worker = self.slow_reader(server, "results"), self.subscribed(server, "job")
+        config = {"name": "c", "ack_policy": "explicit", "deliver_subject": "job", "deliver_policy": "last"}
+        self.ask(self.subscribed(server, "done"), "$JS.API.CONSUMER.CREATE.FEED.c", {"stream_name": "FEED", "config": config})
+        self.assertIn(b"$JS.ACK.", worker.read_op())
+        self.flood(worker, "results")
+        self.holds(server, slow)
 
     def is_served(self, reader: RawClient) -> None:
         for _ in range(self.count):

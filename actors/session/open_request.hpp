@@ -1,0 +1,51 @@
+// The last request that a client has been sent, until the client answers it.
+//
+// Pure. Each delivery with a reply subject passes here, so a request is known by a tag of that
+// subject alone. A wrong match only lets the client wait as if it had answered.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+
+namespace troupe {
+
+class open_request {
+public:
+  using nanos = std::chrono::nanoseconds;
+
+  /// Returns whether a client waits for an answer on `reply`. JetStream waits for its acks much
+  /// longer, and its messages stay in their stream, so a worker is paced like any producer.
+  static bool is_awaited(std::string_view reply) { return !reply.starts_with("$JS."); }
+
+  /// `asker` is numbered like `pace_notice::reader`; 0 stands for a client of another server.
+  void begin(std::string_view reply, uint32_t asker, nanos until) {
+    until_ = until;
+    tag_ = tag_of(reply);
+    asker_ = asker;
+  }
+  void on_publish(std::string_view subject) {
+    if (tag_ != 0 && tag_ == tag_of(subject)) tag_ = 0;
+  }
+  /// Ends the request if `asker` has sent it.
+  void withdraw(uint32_t asker) {
+    if (asker_ == asker) tag_ = 0;
+  }
+  bool is_open(nanos now) const { return tag_ != 0 && now < until_; }
+
+private:
+  /// Inboxes differ at their end. Never 0.
+  static uint32_t tag_of(std::string_view subject) {
+    uint64_t tail = 0;
+    const size_t bytes = std::min(subject.size(), sizeof tail);
+    if (bytes > 0) std::memcpy(&tail, subject.data() + subject.size() - bytes, bytes);
+    return static_cast<uint32_t>((tail + subject.size()) * 0x9e3779b97f4a7c15 >> 32) | 1U;
+  }
+
+  nanos until_{};
+  uint32_t tag_ = 0, asker_ = 0; // tag 0: there is none
+};
+
+} // namespace troupe
