@@ -25,7 +25,18 @@ result<void> snapshot_batch::find_records(const paged_source& from) {
   return {};
 }
 
+result<void> snapshot_batch::open() {
+  auto opened = await_open(file_);
+  if (!opened) return error{errc::io_failed, opened.error().context};
+  file_ = std::move(*opened);
+  return {};
+}
+
 result<void> snapshot_batch::read(const std::function<void(const message_view&)>& visit) {
+  if (auto done = open(); !done) {
+    if (!records_.empty()) next_ = records_.front().sequence;
+    return done;
+  }
   if (const auto from = std::exchange(paged_, std::nullopt))
     if (auto done = find_records(*from); !done) return done;
   if (records_.empty()) return {};
@@ -136,7 +147,7 @@ result<snapshot_batch> store_snapshot::batch_from(stream_seq from) {
   snapshot_batch out;
   out.next_ = end_;
   if (parts_.empty()) return out;
-  const part& one = parts_.front();
+  part& one = parts_.front();
   size_t slot = 0;
   stream_seq sequence{};
   if (one.gaps) {
@@ -157,7 +168,15 @@ result<snapshot_batch> store_snapshot::batch_from(stream_seq from) {
   return out;
 }
 
-result<snapshot_batch> store_snapshot::batch_of(const part& from, size_t slot) const {
+result<std::shared_ptr<file>> store_snapshot::file_of(part& of) const {
+  if (of.kept) return of.kept;
+  if (std::shared_ptr<file> same = of.awaited.lock()) return same;
+  auto opened = open_segment(store_->files(), *of.in);
+  if (opened) of.awaited = std::dynamic_pointer_cast<deferred_file>(*opened);
+  return opened;
+}
+
+result<snapshot_batch> store_snapshot::batch_of(part& from, size_t slot) const {
   const segment_index& index = from.in->index;
   snapshot_batch out;
   if (from.in->has_encrypted_records()) out.key_ = store_->files().key;
@@ -169,7 +188,7 @@ result<snapshot_batch> store_snapshot::batch_of(const part& from, size_t slot) c
     base = near->offset;
     end = std::min(end, near->end);
   } else {
-    auto opened = from.kept ? from.kept : open_segment(store_->files(), *from.in);
+    auto opened = file_of(from);
     if (!opened) return error{errc::io_failed, opened.error().context};
     out.file_ = std::move(*opened);
     if (near != from.unwritten.end()) end = std::min(end, near->offset);
@@ -186,8 +205,8 @@ result<snapshot_batch> store_snapshot::batch_of(const part& from, size_t slot) c
   return out;
 }
 
-result<snapshot_batch> store_snapshot::paged_batch_of(const part& from, stream_seq first) const {
-  auto opened = from.kept ? from.kept : open_segment(store_->files(), *from.in);
+result<snapshot_batch> store_snapshot::paged_batch_of(part& from, stream_seq first) const {
+  auto opened = file_of(from);
   if (!opened) return error{errc::io_failed, opened.error().context};
   snapshot_batch out;
   out.file_ = std::move(*opened);
@@ -239,7 +258,7 @@ void store_snapshot::before_erase(const segment& in, stream_seq sequence) {
   erased_.emplace(sequence, std::move(copy));
 }
 
-void store_snapshot::keep_removed_files() {
+void store_snapshot::keep_removed_files(write_job& job) {
   for (part& one : parts_) {
     if (one.in->file || one.is_kept || one.end <= from_) continue;
     one.is_kept = true;
@@ -250,9 +269,10 @@ void store_snapshot::keep_removed_files() {
       if (!one.permit) return fail("the stream has removed more files than a backup may keep open");
       ++kept_files_;
     }
-    auto opened = open_segment(store_->files(), *one.in);
+    auto opened = file_of(one);
     if (!opened) return fail("the stream has removed a file that the backup could not open");
     one.kept = std::move(*opened);
+    if (auto deferred = one.awaited.lock()) job.keep_open(std::move(deferred));
   }
 }
 

@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/files/deferred_file.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::storage {
@@ -35,6 +36,8 @@ namespace troupe::storage {
 /// Neighbouring messages, which one read fetches.
 class snapshot_batch {
 public:
+  /// Opens the batch's file, as read() does first. Waits for the disk; errors are `io_failed`.
+  result<void> open();
   /// Waits for the disk. Errors as place::read().
   result<void> read(const std::function<void(const message_view&)>& visit);
   /// After read(): where the next batch begins; after an error that is the unread message.
@@ -85,7 +88,7 @@ public:
   /// One step through the sequences without a message, between the first one and `from`.
   result<std::vector<sequence_range>> next_gaps();
   /// One step, which may find no message. Gives up all before `from`. Errors: `failure()`, or
-  /// `io_failed` with a path if the file cannot be opened.
+  /// `io_failed` with a path if a store without an `opener` cannot open the file.
   result<snapshot_batch> batch_from(stream_seq from);
   /// After a failed read. True: an erasure has overtaken it, and a new batch has the message.
   /// Otherwise the store looks for damage.
@@ -117,6 +120,7 @@ private:
     bool is_kept = false;
     std::shared_ptr<file> kept{};
     open_permit permit{};
+    std::weak_ptr<deferred_file> awaited{}; // by a batch, which may not have opened it yet
 
     bool had(size_t slot) const {
       return in->index.live(slot) || (!removed.empty() && removed[slot]);
@@ -127,15 +131,16 @@ private:
   void before_erase(const segment& in, stream_seq sequence);
   void before_paging(const segment& in, const index_file_ptr& pages);
   /// The job that deletes or replaces files has not run yet.
-  void keep_removed_files();
+  void keep_removed_files(write_job& job);
   void drop_written_blocks();
   void on_store_closed();
 
   part* part_of(const segment& in);
   void release_before(stream_seq sequence);
   void list_gaps(const part& of, const std::function<void(sequence_range)>& note_messages);
-  result<snapshot_batch> batch_of(const part& from, size_t slot) const;
-  result<snapshot_batch> paged_batch_of(const part& from, stream_seq first) const;
+  result<std::shared_ptr<file>> file_of(part& of) const;
+  result<snapshot_batch> batch_of(part& from, size_t slot) const;
+  result<snapshot_batch> paged_batch_of(part& from, stream_seq first) const;
 
   stream_store* store_;
   snapshot_limits limits_;

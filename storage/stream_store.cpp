@@ -49,10 +49,10 @@ store_options completed(store_options options) {
 } // namespace
 
 stream_store::stream_store(file_system& files, store_options options)
-    : files_(std::make_shared<stream_files>(
-        stream_files{&files, options.directory, options.key, options.on_lost, options.synced,
-                     std::clamp<uint64_t>(options.group_size, 1, max_group_members),
-                     options.on_read_failure, options.cache, options.on_bad_index, life_})),
+    : files_(std::make_shared<stream_files>(stream_files{
+        &files, options.directory, options.key, options.on_lost, options.synced,
+        std::clamp<uint64_t>(options.group_size, 1, max_group_members), options.on_read_failure,
+        options.cache, options.on_bad_index, life_, options.opener})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() {
@@ -453,7 +453,7 @@ step_result stream_store::settle(size_t at_most) {
 std::shared_ptr<write_job> stream_store::take_job(durability when) {
   auto job = writer_->take_job(when == durability::now);
   for (store_snapshot* one : snapshots_)
-    if (job && job->removes_files()) one->keep_removed_files();
+    if (job && job->removes_files()) one->keep_removed_files(*job);
   return job;
 }
 
@@ -477,7 +477,7 @@ result<void> stream_store::commit_here() {
 void stream_store::rest() {
   writer_->rest();
   pages_.rest();
-  reader_.emplace(*files_, pages_, *writer_);
+  reader_.emplace(*files_, pages_, *writer_, reader_->take_awaited_files());
 }
 
 void stream_store::set_space_rule(const space_rule& rule) {

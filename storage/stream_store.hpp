@@ -79,6 +79,9 @@ struct store_options {
   /// For tests of a store's users. Each call that may need a page asks it. After a yes, all of them
   /// miss until a prefetch() has run.
   std::function<bool()> withholds_page{};
+  /// With it the store's thread never waits to open a file: that is a miss. Null for files in
+  /// memory, and for a thread that may wait.
+  std::shared_ptr<file_opener> opener{};
 };
 
 struct store_state {
@@ -268,7 +271,7 @@ public:
   // Reading.
 
   /// `not_found` only if there is no such message; `unavailable` is a miss; any other error: its
-  /// file cannot be opened.
+  /// file cannot be opened. With an `opener` only the read of the place shows that.
   result<place> place_of(stream_seq sequence) const;
   /// Returns place_of() as work for any thread that may wait. It never misses, and may outlive the
   /// store.

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/files/deferred_file.hpp"
 #include "storage/group_commit.hpp"
 #include "storage/journal.hpp"
 
@@ -99,6 +100,8 @@ void write_job::close_files() {
 
 result<void> write_job::finish() {
   close_files();
+  for (const auto& one : std::exchange(kept_, {}))
+    one->keep_open();
   if (saved_ids_)
     if (auto done = id_files_->save(*saved_ids_); !done) return done;
   file_system& system = *files_->system;

@@ -29,6 +29,7 @@
 
 namespace troupe::storage {
 
+class deferred_file;
 class journal;
 
 class write_job {
@@ -59,6 +60,8 @@ public:
   bool disk_is_full() const { return full_; }
   /// After finish(). A failed write of the file `extent` does not fail the job.
   const result<void>& extent_outcome() const { return extent_outcome_; }
+  /// Has finish() open the file for good, before it takes names away.
+  void keep_open(std::shared_ptr<deferred_file> one) { kept_.push_back(std::move(one)); }
   /// The disk is full: write() allocates nothing ahead.
   void be_frugal() { is_frugal_ = true; }
   /// It only removes. If write() found no space, call it again once there is some.
@@ -91,6 +94,7 @@ private:
   std::vector<message_bytes> erases_;
   std::vector<std::pair<std::string, std::string>> renames_;
   std::vector<std::string> removals_;
+  std::vector<std::shared_ptr<deferred_file>> kept_;
   std::shared_ptr<id_files> id_files_; // null while the stream has none
   std::optional<id_save> saved_ids_;
   std::optional<stream_marks> extent_;

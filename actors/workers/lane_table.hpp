@@ -25,6 +25,8 @@ inline constexpr auto lane_table = std::to_array<lane_spec>({
     {"manager", "a step of the JetStream manager", 1, 0, 30},
     {"stream-files", "opening, changing or removing files", 48, 48, 30},
     {"read", "a read", 2, 65536, 10},
+    {"open", "the opening of a file for reads", 1, 65536, 30},
+    {"close", "the closing of a file", 1, 65536, 30},
     {"compact", "a compaction or check of files", 1, 65536, 30},
     {"compact-memory", "a compaction", 1, 65536, 30},
     {"store-watch", "a look at the store's reports", 1, 1, 30},

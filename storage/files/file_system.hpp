@@ -71,6 +71,10 @@ public:
   /// A new, empty file for reading and writing; one of that name is emptied.
   virtual result<std::shared_ptr<file>> create(const std::string& path) = 0;
   virtual result<std::shared_ptr<file>> open(const std::string& path) = 0;
+  /// Opens for reading, only if that needs no waiting; for reactors. Otherwise `unavailable`.
+  virtual result<std::shared_ptr<file>> open_cached(const std::string& /*path*/) {
+    return error{errc::unavailable, "would wait"};
+  }
   /// Replaces what `to` names, in one step. Folders, too.
   virtual result<void> rename(const std::string& from, const std::string& to) = 0;
   /// A file, or an empty folder.

@@ -4,15 +4,18 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <linux/openat2.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <exception>
 #include <mutex>
 #include <span>
 #include <string>
@@ -85,10 +88,25 @@ ssize_t write_front(int fd, std::span<iovec> pieces, uint64_t offset, size_t mos
 
 class posix_file final : public file {
 public:
-  posix_file(int fd, std::string path, std::shared_ptr<blind_reads> blind)
-      : own_(fd), path_(std::move(path)), blind_(std::move(blind)) {}
+  posix_file(int fd, std::string path, std::shared_ptr<blind_reads> blind,
+             std::shared_ptr<const file_closer> closer)
+      : own_(fd), path_(std::move(path)), blind_(std::move(blind)), closer_(std::move(closer)) {}
+  ~posix_file() override {
+    if (!closer_) return;
+    try {
+      auto passed = std::make_shared<descriptor>(own_.fd);
+      own_.fd = -1;
+      (*closer_)(std::move(passed));
+    } catch (const std::exception&) { // NOLINT(bugprone-empty-catch): it is closed here then
+    }
+  }
+  posix_file(const posix_file&) = delete;
+  posix_file& operator=(const posix_file&) = delete;
 
   result<size_t> read_at(char* to, size_t size, uint64_t offset, wait_mode mode) override {
+    // A miss at a closed file has not shown whether the file system refuses RWF_NOWAIT.
+    if (mode == wait_mode::prefetch && size > 0 && !blind_->are_needed)
+      static_cast<void>(read(to, 1, offset, wait_mode::no_wait));
     if (mode == wait_mode::may_wait || !blind_->are_needed) return read(to, size, offset, mode);
     if (mode == wait_mode::prefetch)
       return blind_->cache.fetch(id(), to, size, offset, [&](char* into, size_t bytes) {
@@ -242,6 +260,7 @@ private:
   descriptor own_;
   std::string path_;
   std::shared_ptr<blind_reads> blind_;
+  std::shared_ptr<const file_closer> closer_;
   std::unique_ptr<direct_tail> direct_;
   uint64_t appended_end_ = 0, appends_in_a_row_ = 0;
   std::atomic<bool> never_waits_{false};
@@ -250,10 +269,11 @@ private:
 };
 
 result<std::shared_ptr<file>> open_file(const std::string& path, int flags,
-                                        const std::shared_ptr<blind_reads>& blind) {
+                                        const std::shared_ptr<blind_reads>& blind,
+                                        const std::shared_ptr<const file_closer>& closer) {
   const int fd = uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
   if (fd < 0) return failure((flags & O_CREAT) != 0 ? "creating" : "opening", path);
-  auto opened = std::make_shared<posix_file>(fd, path, blind);
+  auto opened = std::make_shared<posix_file>(fd, path, blind, closer);
   if ((flags & O_CREAT) != 0) opened->on_change(0, UINT64_MAX); // inodes are used again
   return std::shared_ptr<file>{std::move(opened)};
 }
@@ -261,11 +281,31 @@ result<std::shared_ptr<file>> open_file(const std::string& path, int flags,
 } // namespace
 
 result<std::shared_ptr<file>> posix_file_system::create(const std::string& path) {
-  return open_file(path, O_RDWR | O_CREAT | O_TRUNC, blind_);
+  return open_file(path, O_RDWR | O_CREAT | O_TRUNC, blind_, closer_);
 }
 
 result<std::shared_ptr<file>> posix_file_system::open(const std::string& path) {
-  return open_file(path, access_ == file_access::read_only ? O_RDONLY : O_RDWR, blind_);
+  return open_file(path, access_ == file_access::read_only ? O_RDONLY : O_RDWR, blind_, closer_);
+}
+
+void posix_file_system::allow_cached_opens(const std::string& directory) {
+  struct statfs about {};
+  if (::statfs(directory.c_str(), &about) != 0) return;
+  const auto kind = static_cast<uint32_t>(about.f_type);
+  is_local_ = kind == EXT4_SUPER_MAGIC || kind == XFS_SUPER_MAGIC || kind == BTRFS_SUPER_MAGIC
+              || kind == TMPFS_MAGIC || kind == OVERLAYFS_SUPER_MAGIC;
+}
+
+result<std::shared_ptr<file>> posix_file_system::open_cached(const std::string& path) {
+  if (!is_local_) return file_system::open_cached(path);
+  open_how how{};
+  how.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK; // a lease fails the call; reads ignore the flag
+  how.resolve = RESOLVE_CACHED;                  // Linux before 5.12 fails the call
+  const auto fd =
+      static_cast<int>(::syscall(SYS_openat2, AT_FDCWD, path.c_str(), &how, sizeof how));
+  if (fd < 0) return failure("opening", path);
+  // Without the closer: a reactor could open files faster than another thread closes them.
+  return std::shared_ptr<file>{std::make_shared<posix_file>(fd, path, blind_, nullptr)};
 }
 
 result<void> posix_file_system::rename(const std::string& from, const std::string& to) {

@@ -5,8 +5,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "storage/files/file_system.hpp"
@@ -22,6 +24,10 @@ struct blind_reads {
   read_cache cache;
 };
 
+/// Gets the descriptor of a file that nobody needs any more, and closes it by dropping the value.
+/// Any thread calls it.
+using file_closer = std::function<void(std::shared_ptr<void>)>;
+
 class posix_file_system final : public file_system {
 public:
   /// How open() and lock() open their files. Readers share a lock.
@@ -29,6 +35,7 @@ public:
 
   result<std::shared_ptr<file>> create(const std::string& path) override;
   result<std::shared_ptr<file>> open(const std::string& path) override;
+  result<std::shared_ptr<file>> open_cached(const std::string& path) override;
   result<void> rename(const std::string& from, const std::string& to) override;
   result<void> remove(const std::string& path) override;
   result<std::vector<directory_entry>> list(const std::string& directory) override;
@@ -37,12 +44,21 @@ public:
   result<std::shared_ptr<void>> lock(const std::string& path) override;
   uint64_t free_bytes(const std::string& directory) override;
 
+  /// Before the first use: lets another thread make the calls to close(2), which may wait.
+  void set_closer(file_closer closer) {
+    closer_ = std::make_shared<const file_closer>(std::move(closer));
+  }
+  /// Before the first call of open_cached(): lets it succeed if the folder is on a local file
+  /// system. Others ask their server at each open(2), whatever is cached.
+  void allow_cached_opens(const std::string& directory);
   /// False once the system has refused that: new names may then be lost in a power cut.
   bool syncs_directories() const { return syncs_directories_; }
 
 private:
   file_access access_;
   std::shared_ptr<blind_reads> blind_ = std::make_shared<blind_reads>();
+  std::shared_ptr<const file_closer> closer_;
+  bool is_local_ = false;
   std::atomic<bool> syncs_directories_{true};
 };
 

@@ -86,7 +86,7 @@ result<index_file_ptr> index_file::build(const stream_files& files, const segmen
 
 result<std::shared_ptr<file>> index_file::open_file(const stream_files& files) const {
   if (const std::lock_guard lock(mutex_); is_in_memory() || kept_) return kept_;
-  return files.system->open(files.index_path(segment_.header.number));
+  return files.system->open(path(files));
 }
 
 result<void> index_file::keep_open(const stream_files& files, open_permit permit) const {
@@ -97,6 +97,16 @@ result<void> index_file::keep_open(const stream_files& files, open_permit permit
   kept_ = *opened;
   permit_ = std::move(permit);
   return {};
+}
+
+bool index_file::keep_if_cached(const stream_files& files, open_permit permit) const {
+  const auto opened = files.system->open_cached(path(files));
+  if (!opened) return false;
+  is_failing_ = false;
+  const std::lock_guard lock(mutex_);
+  kept_ = *opened;
+  permit_ = std::move(permit);
+  return true;
 }
 
 bool index_file::is_kept() const {
@@ -172,7 +182,7 @@ result<page_ptr> index_file::fetch_slots(const stream_files& files, stream_seq m
 
 void index_file::check(const stream_files& files) const {
   if (is_in_memory()) return;
-  const auto bytes = read_file(*files.system, files.index_path(segment_.header.number));
+  const auto bytes = read_file(*files.system, path(files));
   if (bytes ? !decode_index(*bytes, segment_, files.key.get())
             : bytes.error().code == errc::io_failed)
     static_cast<void>(replace(files, false)); // after a failure, a reader tries again
@@ -180,8 +190,7 @@ void index_file::check(const stream_files& files) const {
 
 result<void> index_file::replace(const stream_files& files, bool is_written, file* segment) const {
   if (head_.is_group) {
-    if (give_up() && files.on_bad_index && !files.owner.expired())
-      files.on_bad_index(files.index_path(segment_.header.number));
+    if (give_up() && files.on_bad_index && !files.owner.expired()) files.on_bad_index(path(files));
     return {};
   }
   const std::lock_guard one_at_a_time(replacing_);
@@ -208,8 +217,7 @@ result<void> index_file::make_successor(const stream_files& files, bool is_writt
   const auto named = find_segment(files, number);
   if (!named && named.error().code != errc::not_found) return named.error();
   const bool has_name = named && named->header.salt == segment_.header.salt;
-  const std::string path = files.index_path(number);
-  const bool has_file = has_name && files.system->open(path);
+  const bool has_file = has_name && files.system->open(path(files));
   segment_summary unused;
   index_file_ptr next = has_file ? open(files, segment_, unused) : nullptr;
   if (next && next->prefix_.identity == prefix_.identity) next = nullptr;
@@ -219,7 +227,7 @@ result<void> index_file::make_successor(const stream_files& files, bool is_writt
     if (built) next = std::move(*built);
   }
   if (has_name && next && next->is_in_memory() && !files.owner.expired()) {
-    if ((is_written || has_file) && files.on_bad_index) files.on_bad_index(path);
+    if ((is_written || has_file) && files.on_bad_index) files.on_bad_index(path(files));
     if (has_file) static_cast<void>(remove_index(files, number)); // so that a start scans
   }
   const std::lock_guard lock(mutex_);

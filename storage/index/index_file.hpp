@@ -69,10 +69,15 @@ public:
     return {number_, uint64_t{page.place.offset} << 8 | static_cast<uint8_t>(page.kind)};
   }
 
+  std::string path(const stream_files& files) const {
+    return files.index_path(segment_.header.number);
+  }
   /// Opens the file for read(); null if the index is in memory.
   result<std::shared_ptr<file>> open_file(const stream_files& files) const;
   /// Keeps the pages readable after an erasure has removed the file.
   result<void> keep_open(const stream_files& files, open_permit permit = nullptr) const;
+  /// Does so for an index on the disk if that needs no waiting, and returns whether it has.
+  bool keep_if_cached(const stream_files& files, open_permit permit = nullptr) const;
   /// Returns whether the pages do not depend on the file's name.
   bool is_kept() const;
   /// Reads a page into the cache. Errors: `malformed` for a damaged one, and those of the file.

@@ -3,13 +3,25 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/files/deferred_file.hpp"
+
 namespace troupe::storage {
 
 result<std::shared_ptr<file>> page_reader::file_of(const index_file_ptr& index) {
+  if (index->is_kept()) return index->open_file(*files_); // which calls nothing then
   const uint64_t number = index->number();
   for (const open_index& one : open_)
     if (one.number == number) return one.handle;
-  auto opened = index->open_file(*files_);
+  auto opened = files_->opener ? files_->system->open_cached(index->path(*files_))
+                               : index->open_file(*files_);
+  if (!opened && files_->opener) {
+    if (open_.size() == max_open_files) open_.erase(open_.begin());
+    const auto how = [system = files_->system, path = index->path(*files_)] {
+      return system->open(path);
+    };
+    open_.push_back({index, number, std::make_shared<deferred_file>(files_->opener, how), nullptr});
+    return open_.back().handle;
+  }
   if (!opened || !*opened) return opened;
   if (open_.size() == max_open_files) open_.erase(open_.begin());
   if (open_permit permit = files_->system->permit(file_use::reading))
@@ -36,6 +48,11 @@ void page_reader::reject(segment& in) { note_miss(in, std::nullopt); }
 
 bool page_reader::keep_index(segment& in) {
   if (in.pages->is_kept()) return true;
+  if (files_->opener && !in.new_pages) {
+    if (in.pages->keep_if_cached(*files_)) return true;
+    note_miss(in, std::nullopt, true);
+    return false;
+  }
   // The name may belong to newer pages by now.
   const auto kept = in.new_pages ? error{errc::not_found, {}} : in.pages->keep_open(*files_);
   if (kept) return true;
@@ -47,16 +64,22 @@ bool page_reader::keep_index(segment& in) {
 void page_reader::try_to_keep_index(const segment& in) {
   std::erase_if(kept_, [](const auto& one) { return one.expired(); });
   if (in.pages->is_kept() || in.new_pages || kept_.size() == max_open_files) return;
-  if (open_permit permit = files_->system->permit(file_use::reading))
-    if (in.pages->keep_open(*files_, std::move(permit))) kept_.push_back(in.pages);
+  const open_permit permit = files_->system->permit(file_use::reading);
+  if (!permit) return;
+  const auto keep = [index = in.pages, files = files_, permit] {
+    return static_cast<bool>(index->keep_open(*files, permit));
+  };
+  if (files_->opener ? in.pages->keep_if_cached(*files_, permit) || files_->opener->run(keep)
+                     : keep())
+    kept_.push_back(in.pages);
 }
 
-void page_reader::note_miss(segment& in, const std::optional<page_request>& request) {
+void page_reader::note_miss(segment& in, const std::optional<page_request>& request, bool keeps) {
   if (!in.pages->is_failing()) ++waits_;
   if (holding_ == holding::relies) return;
   if (adopt_successor(in) || misses_.size() == max_misses) return;
   misses_.emplace(in.pages->key_of(request.value_or(page_request{})),
-                  miss{in.pages, request, in.index.first()});
+                  miss{in.pages, request, in.index.first(), keeps});
 }
 
 bool page_reader::adopt_successor(segment& in) {
@@ -142,7 +165,12 @@ std::function<result<void>()> page_reader::take_misses() {
           failure = failure_ ? failure_ : unkept] {
     result<void> all = failure ? *failure : result<void>{};
     for (const auto& [key, one] : misses) {
-      if (!one.request) {
+      if (one.keeps) {
+        auto done = one.index->keep_open(*files);
+        if (!done && done.error().code != errc::unavailable)
+          done = one.index->replace(*files, one.is_written);
+        if (!done) all = std::move(done);
+      } else if (!one.request) {
         if (auto done = one.index->replace(*files, one.is_written); !done) all = std::move(done);
       } else if (auto page = one.index->fetch(*files, *one.request, one.is_written); !page) {
         all = page.error();

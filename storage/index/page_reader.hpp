@@ -76,8 +76,9 @@ private:
 
   struct miss {
     index_file_ptr index;
-    std::optional<page_request> request; // nothing: the index was rejected
+    std::optional<page_request> request; // nothing: the index was rejected, or is to be kept
     stream_seq first{};                  // of its segment
+    bool keeps = false;                  // for keep_index()
     bool is_written = false;
   };
   struct open_index {
@@ -97,7 +98,7 @@ private:
   slot_reader* slots_of(segment& in, uint64_t distance);
   slot_reader* read_slots(segment& in, uint64_t distance);
   result<std::shared_ptr<file>> file_of(const index_file_ptr& index);
-  void note_miss(segment& in, const std::optional<page_request>& request);
+  void note_miss(segment& in, const std::optional<page_request>& request, bool keeps = false);
 
   std::shared_ptr<const stream_files> files_;
   const message_index& index_;

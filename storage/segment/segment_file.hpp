@@ -18,6 +18,7 @@
 
 namespace troupe::storage {
 
+class file_opener;
 class page_cache;
 
 /// Where the files of a stream are, and the key to them.
@@ -33,6 +34,7 @@ struct stream_files {
   std::function<void(const std::string& path)> on_bad_index{};
   /// Expires when the store closes. From then on the files may belong to another one.
   std::weak_ptr<const void> owner{};
+  std::shared_ptr<file_opener> opener{}; // as in store_options
 
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";

@@ -4,21 +4,62 @@
 #include <utility>
 
 #include "protocol/invariant.hpp"
+#include "storage/files/deferred_file.hpp"
 #include "storage/segment/compressed_segment.hpp"
 
 namespace troupe::storage {
+namespace {
+
+/// What it takes to open a segment on any thread.
+struct segment_source {
+  file_system* system = nullptr;
+  std::string path, temporary_path;
+  uint64_t salt = 0, end = 0;
+  bool is_compressed = false;
+  data_key_ptr key;
+
+  /// If it is `late`, a copy may have taken the name since, which counts as a missing file.
+  enum class moment : uint8_t { now, now_if_cached, late };
+
+  result<std::shared_ptr<file>> open(moment when) const {
+    const auto open_by = [&](const std::string& name) {
+      return when == moment::now_if_cached ? system->open_cached(name) : system->open(name);
+    };
+    const bool may_be_unnamed = !temporary_path.empty();
+    auto opened = open_by(may_be_unnamed ? temporary_path : path);
+    if (may_be_unnamed && !opened && opened.error().code == errc::not_found) opened = open_by(path);
+    if (!opened) return opened;
+    if (when == moment::late && is_other_segment(**opened))
+      return error{errc::not_found, "opening " + path + ": another segment has this name"};
+    if (is_compressed) *opened = expanding_file(*opened, end, key);
+    return opened;
+  }
+  bool is_other_segment(file& opened) const {
+    const auto bytes = read_part(opened, 0, format::header_bytes);
+    if (!bytes) return false;
+    const auto header = format::decode_header(*bytes);
+    return header && header->salt != salt;
+  }
+};
+
+} // namespace
 
 result<std::shared_ptr<file>> open_segment(const stream_files& files, const segment& in) {
-  const std::string path = files.segment_path(in.number);
-  const bool may_be_unnamed = !in.temporary_path.empty();
-  auto opened = files.system->open(may_be_unnamed ? in.temporary_path : path);
-  if (may_be_unnamed && !opened && opened.error().code == errc::not_found)
-    opened = files.system->open(path);
+  segment_source source{.system = files.system,
+                        .path = files.segment_path(in.number),
+                        .temporary_path = in.temporary_path,
+                        .salt = in.salt,
+                        .end = in.end,
+                        .is_compressed = in.is_compressed,
+                        .key = in.is_encrypted ? files.key : nullptr};
+  using moment = segment_source::moment;
+  auto opened = source.open(files.opener ? moment::now_if_cached : moment::now);
+  if (!opened && files.opener)
+    return std::shared_ptr<file>{std::make_shared<deferred_file>(
+        files.opener, [source = std::move(source)] { return source.open(moment::late); })};
   // The index has the message, so a missing file is a failure of the disk.
   if (!opened && opened.error().code == errc::not_found)
     return error{errc::io_failed, opened.error().context};
-  if (opened && in.is_compressed)
-    *opened = expanding_file(*opened, in.end, in.is_encrypted ? files.key : nullptr);
   return opened;
 }
 
@@ -30,9 +71,20 @@ result<std::shared_ptr<file>> stream_reader::file_of(const segment& in) {
   if (!opened) return opened;
   std::erase_if(open_, [](const open_file& one) { return one.handle.expired(); });
   if (open_.size() == max_open_files) open_.erase(open_.begin());
-  const open_permit permit = files_.system->permit(file_use::reading);
-  open_.push_back({in.file, in.file.get(), *opened, permit ? *opened : nullptr, permit});
+  // A deferred file takes its own permit.
+  const bool is_deferred = dynamic_cast<const deferred_file*>(opened->get()) != nullptr;
+  const open_permit permit = is_deferred ? nullptr : files_.system->permit(file_use::reading);
+  const bool is_kept = permit || is_deferred;
+  open_.push_back({in.file, in.file.get(), *opened, is_kept ? *opened : nullptr, permit});
   return opened;
+}
+
+std::vector<stream_reader::open_file> stream_reader::take_awaited_files() {
+  std::erase_if(open_, [](const open_file& one) {
+    const auto* const deferred = dynamic_cast<const deferred_file*>(one.kept.get());
+    return deferred == nullptr || one.kept.use_count() == 1 || deferred->is_open();
+  });
+  return std::exchange(open_, {});
 }
 
 void stream_reader::close_removed() {
@@ -67,9 +119,10 @@ stream_reader::place_later(stream_seq sequence, std::shared_ptr<const stream_fil
   if (sequence >= index_.resident_from() || !index_.contains(sequence))
     return [where = place_of(sequence)] { return where; };
   const segment& in = **index_.segment_from(sequence);
-  return [files = std::move(files), from = file_of(in), index = in.pages, sequence,
+  return [files = std::move(files), source = file_of(in), index = in.pages, sequence,
           distance = sequence - in.index.first(),
           is_encrypted = in.has_encrypted_records()]() -> result<place> {
+    const auto from = source ? await_open(*source) : source;
     const auto page = from ? index->fetch_slots(*files, sequence, **from) : from.error();
     if (!page) return page.error();
     slot_reader slots{(*page)->bytes};
@@ -170,7 +223,7 @@ result<std::string_view> stream_reader::fetch(const segment& in, uint64_t offset
   w.salt = in.salt;
   w.number = in.number;
   w.offset = offset;
-  if (!got && got.error().code == errc::not_found) // a network file system has lost the file
+  if (!got && got.error().code == errc::not_found) // the disk has lost the file
     return error{errc::io_failed, got.error().context};
   if (!got) return got.error();
   if (*got < size) {

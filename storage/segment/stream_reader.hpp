@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/files/file_system.hpp"
@@ -24,13 +25,24 @@
 
 namespace troupe::storage {
 
-/// For reading, expanded. A segment that was given up can be opened until the next job runs.
+/// For reading, expanded. A segment that was given up can be opened until the next job runs. With
+/// `files.opener` it never waits: the result may be a `deferred_file` that is still closed.
 result<std::shared_ptr<file>> open_segment(const stream_files& files, const segment& in);
 
 class stream_reader {
 public:
-  stream_reader(const stream_files& files, page_reader& pages, const stream_writer& writer)
-      : files_(files), index_(pages.index()), pages_(pages), writer_(writer) {}
+  struct open_file {
+    std::weak_ptr<shared_file> of;
+    const shared_file* known = nullptr;
+    std::weak_ptr<file> handle; // lives as long as `kept` or a place has it
+    std::shared_ptr<file> kept; // only with a permit, or if it is deferred
+    open_permit permit;
+  };
+
+  stream_reader(const stream_files& files, page_reader& pages, const stream_writer& writer,
+                std::vector<open_file> awaited = {})
+      : files_(files), index_(pages.index()), pages_(pages), writer_(writer),
+        open_(std::move(awaited)) {}
 
   /// Errors of place::read(); `not_found` only if the index lacks the message. The views live until
   /// the next call.
@@ -46,6 +58,9 @@ public:
   void close_removed();
   /// Frees the windows into such segments.
   void forget_removed();
+  /// Returns the files that a prefetch has yet to open, for the reader that replaces this one.
+  /// Without them a read would miss for ever if opening takes longer than the time between rests.
+  std::vector<open_file> take_awaited_files();
 
 private:
   static constexpr size_t min_window_bytes = 4 * 1024;
@@ -65,13 +80,6 @@ private:
     bool reaches(const segment& in, uint64_t at, size_t beyond) const {
       return at - offset < bytes.size() + beyond && salt == in.salt && number == in.number;
     }
-  };
-  struct open_file {
-    std::weak_ptr<shared_file> of;
-    const shared_file* known = nullptr;
-    std::weak_ptr<file> handle; // lives as long as `kept` or a place has it
-    std::shared_ptr<file> kept; // only with a permit
-    open_permit permit;
   };
 
   result<std::shared_ptr<file>> file_of(const segment& in);

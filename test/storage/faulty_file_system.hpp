@@ -39,6 +39,7 @@ public:
   uint64_t syncs = 0, reads = 0, read_bytes = 0;
   bool is_cached = false; // no read would have to wait
   bool is_cold = false;   // each would
+  bool has_cached_names = false; // open_cached() succeeds
 
   bool contains(std::string_view text) const {
     return std::any_of(names_.begin(), names_.end(), [&](const auto& one) {
@@ -109,6 +110,9 @@ public:
     const auto found = names_.find(path);
     if (found == names_.end()) return missing(path);
     return std::shared_ptr<file>{std::make_shared<handle>(*this, found->second)};
+  }
+  result<std::shared_ptr<file>> open_cached(const std::string& path) override {
+    return has_cached_names ? open(path) : file_system::open_cached(path);
   }
   result<void> rename(const std::string& from, const std::string& to) override {
     if (!works()) return stopped();

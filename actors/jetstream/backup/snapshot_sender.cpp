@@ -125,6 +125,10 @@ private:
     unsent_ = state().messages - (value(next_) - first); // `fetch` adds the gaps among those
     while (!batch_)
       if (auto ok = fetch(false); !ok) return ok;
+    if (const auto opened = batch_->open(); !opened) { // fails the request, not its transfer
+      read_error_ = opened.error().context;
+      if (auto ok = fetch(true); !ok) return ok;
+    }
     std::vector<storage::stored_consumer> consumers = std::move(head_->consumers);
     std::erase_if(consumers, [](const auto& one) { return !is_asset_name(one.name); });
     plain_ = storage::archive_start(state(), consumers, of_.start, head_->source_positions);

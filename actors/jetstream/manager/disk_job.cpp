@@ -85,6 +85,7 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   if (!place) return place.error();
   job.files = setup.files = place->files;
   setup.store = place->store;
+  if (setup.store.kind == storage::medium::disk) setup.store.opener = parts.storage->opener;
   if (auto ok = quarantine_forked_stream(*parts.storage, job.stream.meta, setup.store); !ok)
     return ok;
   if (setup.group) join_group(parts, job, setup);

@@ -10,6 +10,7 @@
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/store_lineage.hpp"
 #include "actors/reactor/processors.hpp"
+#include "actors/reactor/reactor.hpp"
 #include "actors/session/link_census.hpp"
 #include "storage/files/posix_file_system.hpp"
 
@@ -33,6 +34,23 @@ std::size_t index_cache_bytes(std::int64_t configured) {
   if (configured >= 0) return static_cast<std::size_t>(configured);
   const std::uint64_t limit = cgroup_memory();
   return limit == 0 ? usual : std::min(usual, limit / 16);
+}
+
+/// A file may outlive the storage. If the lane refuses, the reactor closes the descriptor itself.
+storage::file_closer closer_for_reactors(const std::weak_ptr<node_storage>& weak) {
+  return [weak](std::shared_ptr<void> descriptor) {
+    if (reactor::current() == nullptr) return;
+    if (const auto node = weak.lock())
+      node->closers.run({{}, [held = std::move(descriptor)]() mutable { held.reset(); }, {}});
+  };
+}
+
+std::shared_ptr<storage::file_opener> make_opener(node_storage& node, std::size_t descriptors) {
+  const std::size_t spares = std::max<std::size_t>(descriptors / 32, 4);
+  const auto run = [&node](std::function<void()> work) {
+    return static_cast<bool>(node.openers.try_run({{}, std::move(work), {}}));
+  };
+  return std::make_shared<storage::file_opener>(*node.disk, spares, run);
 }
 
 /// The usual sizes suit a volume of some GiB. On a smaller one, the log and the spare file take a
@@ -118,12 +136,15 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
     out->disk = posix = std::make_shared<storage::posix_file_system>();
     descriptors = out->descriptors.emplace(descriptors).size();
     posix->set_descriptors(descriptors);
+    posix->set_closer(closer_for_reactors(out));
   }
+  out->opener = make_opener(*out, descriptors);
   auto directory = storage::store_directory::open(*out->disk, out->place.path, out->keys);
   if (!directory) return error{directory.error().code, "JetStream: " + directory.error().context};
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
+  if (posix) posix->allow_cached_opens(out->directory->path());
   out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   if (can_replicate(options))
     if (auto ok = open_log(*out, options.js.max_storage); !ok)
@@ -150,6 +171,8 @@ result<void> node_storage::mark_removed() const {
 
 void node_storage::close() {
   readers.stop();
+  openers.stop();
+  closers.stop();
   compactors.stop();
   memory_compactors.stop();
   if (log) log->stop(); // a full log calls the commit thread

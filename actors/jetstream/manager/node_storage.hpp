@@ -12,6 +12,7 @@
 #include "actors/workers/work_lane.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
+#include "storage/files/deferred_file.hpp"
 #include "storage/store_directory.hpp"
 
 namespace troupe::raft {
@@ -47,6 +48,8 @@ struct node_storage {
   std::unique_ptr<storage::disk_reserve> reserve;
   std::unique_ptr<commit_thread> commits;
   work_lane readers{"read"}, compactors{"compact"}, memory_compactors{"compact-memory"};
+  work_lane openers{"open"}, closers{"close"}; // apart, or a slow open would use descriptors up
+  std::shared_ptr<storage::file_opener> opener;
   std::shared_ptr<raft::log_writer> log; // nullptr: the node cannot join a JetStream cluster
   bool was_removed = false;              // from that cluster, before this start
   raft::membership members;              // of its meta group, at this start
