@@ -14,6 +14,15 @@ void volume_gauge::measure() {
   const uint64_t free = std::min(now.free, endless);
   free_ = static_cast<int64_t>(free);
   headroom_ = static_cast<int64_t>(std::clamp((free + now.streams) / 8, least, most));
+  lowest_free_ = std::min(lowest_free_, free);
+  if (!tell_growth_ || free - lowest_free_ < std::max<uint64_t>(lowest_free_ / 8, 1 << 20)) return;
+  lowest_free_ = free;
+  tell_growth_();
+}
+
+void volume_gauge::on_growth(std::function<void()> tell) {
+  const std::lock_guard lock{mutex_};
+  tell_growth_ = std::move(tell);
 }
 
 void volume_gauge::after_write() {

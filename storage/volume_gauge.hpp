@@ -26,6 +26,9 @@ public:
   void measure();
   /// Measures if writes could use the room up between two calls of measure().
   void after_write();
+  /// Has measure() call `tell` whenever the free space has grown by an eighth, and by 1 MiB at
+  /// least. `tell` must not measure.
+  void on_growth(std::function<void()> tell);
 
   int64_t headroom() const { return headroom_.load(std::memory_order_relaxed); }
   /// For messages; below 0 within the headroom.
@@ -42,6 +45,8 @@ public:
 private:
   const std::function<reading()> read_;
   std::mutex mutex_; // an older reading must not replace a newer one
+  std::function<void()> tell_growth_;
+  uint64_t lowest_free_ = INT64_MAX / 4; // since the last growth was told
   std::atomic<int64_t> free_{0}, headroom_{0};
 };
 

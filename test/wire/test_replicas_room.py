@@ -58,6 +58,19 @@ class Room(RoomCase):
         self.purge(n0)
         self.await_recovery(n0)
 
+    def test_the_default_max_file_follows_space_that_another_program_frees(self) -> None:
+        node, _, _ = self.on_volumes(64, 64, 64)
+
+        def max_file() -> int:
+            return int(node.server.json("/jsz")["config"]["max_storage"])
+
+        filler = self.volume(node) / "filler"
+        filler.write_bytes(bytes(40 * MB))
+        node.reload(node.config)  # a reload chooses the default as a start does
+        wait_until(lambda: max_file() < 24 * MB, "the default for the filled volume")
+        filler.unlink()
+        wait_until(lambda: max_file() > 40 * MB, "the default for the freed volume")
+
     def test_full_volumes_are_read_and_purged(self) -> None:
         n0, _, _ = self.on_volumes(24, 24, 24)
         self.stream()

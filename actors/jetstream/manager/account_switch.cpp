@@ -186,12 +186,28 @@ void account_switch::stop() {
   }
 }
 
+void account_switch::follow_volume() {
+  const std::int64_t limit = catalog_.usage->disk.limit;
+  if (is_stopped_ || limit < 0 || node_->policy()->options->js.max_storage >= 0) return;
+  const std::int64_t next =
+      default_max_storage(parts_.storage->place.path, catalog_.usage->disk.used);
+  // A purge frees space too, and must not move the limit.
+  if (next <= limit + limit / 8) return;
+  log::info("JetStream: the volume has more room, so max_file_store is now {} bytes", next);
+  catalog_.usage->disk.limit = next;
+  const std::lock_guard lock(catalog_.mutex);
+  catalog_.options.max_storage = next;
+}
+
 void account_switch::apply_limits() {
   const auto options = node_->policy()->options;
   config::jetstream_options next = options->js;
   if (next.max_memory < 0) next.max_memory = default_max_memory();
-  if (next.max_storage < 0)
+  if (next.max_storage < 0) {
     next.max_storage = default_max_storage(parts_.storage->place.path, catalog_.usage->disk.used);
+    // The gauge has to see a shortage that is short-lived too, or it would not tell of its end.
+    if (const auto& volume = parts_.storage->disk_space.volume) volume->measure();
+  }
   catalog_.usage->memory.limit = next.max_memory;
   catalog_.usage->disk.limit = next.max_storage;
   const std::lock_guard lock(catalog_.mutex);

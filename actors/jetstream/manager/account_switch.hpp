@@ -36,6 +36,8 @@ public:
   void on_gates_updated(const gates_updated& what);
   /// `then` follows when the account is not switching; its streams may still be opening.
   void when_steady(const std::string& account, continuation then);
+  /// Raises a default `max_file` that is far below the value that a start would choose now.
+  void follow_volume();
   /// Closes the streams of all accounts, for good.
   void stop();
   bool is_idle() const { return at_gates_.empty(); }

@@ -40,6 +40,8 @@ public:
                    std::bind_front(&backup_service::on_assigned, &backups_),
                    std::bind_front(&backup_service::set_departing, &backups_)}) {
     parts_.front->connect(sender_to<api_request_ptr>(self));
+    if (const auto& volume = parts_.storage->disk_space.volume)
+      volume->on_growth([tell = sender_to<volume_grew>(self)] { tell(volume_grew{}); });
   }
 
   /// Before any thread drives the reactors, and before the actor runs.
@@ -63,6 +65,7 @@ public:
         [this](const restore_job_ptr& job) { work([&] { backups_.complete(job); }); },
         [this](const gates_updated& what) { work([&] { accounts_.on_gates_updated(what); }); },
         [this](const stream_failed& what) { work([&] { supervisor_.restart(what); }); },
+        [this](const volume_grew&) { work([&] { accounts_.follow_volume(); }); },
         [this](const account_turn& turn) { work([&] { requests_.on_turn(turn); }); },
         [this](const check_restores&) {
           is_check_due_ = false;

@@ -27,13 +27,15 @@ struct account_changed {
 struct finish_all {};
 /// To itself, while a restore waits for replicas: their servers fail without an order.
 struct check_restores {};
+/// The store's volume has more free space than before.
+struct volume_grew {};
 
 using manager_handle = caf::typed_actor<
     // From the gates and the meta actor.
     caf::reacts_to<api_request_ptr>, caf::reacts_to<numbered_order_ptr>,
     // Results of other threads.
     caf::reacts_to<disk_job_ptr>, caf::reacts_to<order_result_ptr>, caf::reacts_to<restore_job_ptr>,
-    caf::reacts_to<gates_updated>, caf::reacts_to<stream_failed>,
+    caf::reacts_to<gates_updated>, caf::reacts_to<stream_failed>, caf::reacts_to<volume_grew>,
     // To itself.
     caf::reacts_to<account_turn>, caf::reacts_to<check_restores>,
     // These three are answered once clients on all reactors see the effect.
@@ -58,3 +60,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::policy_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::account_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_all)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::check_restores)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::volume_grew)
