@@ -67,6 +67,21 @@ TEST_CASE("meta core: an update keeps id and peers") {
   CHECK(f.catalog.account("A").registry.find("S")->max_bytes == 20);
 }
 
+TEST_CASE("meta core: a repeated update overwrites none that its caller has not seen") {
+  meta_leader f(3);
+  REQUIRE(f.create("S", sized(1, 10)) == 0);
+  const raft::log_index seen = f.stream("S").version;
+  const bool is_overtaken = GENERATE(false, true);
+  if (is_overtaken) REQUIRE(f.update("S", sized(1, 20)) == 0);
+  f.caller.what = api_call::stream_update;
+  f.caller.expected_version = seen;
+  const auto received = decode_call(encode_call({1, f.caller}, reserved_restores.since));
+  REQUIRE(received);
+  f.caller = std::get<change_call>(received->body);
+  CHECK(f.update("S", sized(3, 10)) == (is_overtaken ? no_storage : 0));
+  CHECK(f.catalog.account("A").registry.find("S")->max_bytes == (is_overtaken ? 20 : 10));
+}
+
 TEST_CASE("meta core: a delete and the purge of an account leave tombstones, confirmed once") {
   meta_leader f(1);
   CHECK(f.change(api_call::stream_delete, "S") == 10059);

@@ -211,12 +211,14 @@ void catalog_requests::propose(const routed_ptr& r, const change_call& call) {
     if (const nanos heard = r->began + figures_lag;
         context_.now() < heard && is_scaling_without_room(call, reply, router_)) {
       const auto repeat = [this, r, call, heard, seen, refusal = reply.response] {
-        // The repetition must not overwrite a later update.
+        // The repetition must not overwrite a later update. The meta leader may know of more.
         const assignment_ptr stream = router_.find(call.account, call.stream);
         const bool is_unchanged = !r->is_superseded && seen && stream && stream->id == seen->id
                                   && stream->config == seen->config;
         if (is_unchanged && context_.now() < heard) return false;
-        if (is_unchanged) propose(r, call);
+        change_call again = call;
+        if (is_unchanged) again.expected_version = stream->version;
+        if (is_unchanged) propose(r, again);
         else r->respond(refusal);
         return true;
       };

@@ -12,7 +12,9 @@ void fields(auto& io, change_call& x) {
   io(a.max_memory, a.max_storage, a.max_streams, a.max_consumers, a.max_ack_pending,
      a.memory_max_stream_bytes, a.storage_max_stream_bytes, a.max_bytes_required);
   io(x.server.max_ack_pending, x.server.max_request_batch, x.server.duplicate_window);
-  io.since(reserved_restores.since, x.restore);
+  // The two share a place, which release 0.2.0 ignores in an update.
+  if (x.what == api_call::stream_update) io.since(reserved_restores.since, x.expected_version);
+  else io.since(reserved_restores.since, x.restore);
 }
 void fields(auto& io, offered_stream& x) { io(x.stream, x.stream.moves.group, x.last); }
 void fields(auto& io, offer_call& x) { io(x.streams); }

@@ -34,6 +34,9 @@ struct change_call {
   raft::node_id favorite{}; // the stream's leader, or the node of a restore
   /// The id for a `restore_begin`, if `favorite` is among the chosen peers. 0: it only checks.
   std::uint64_t restore = 0;
+  /// Of an update that is repeated after a lack of room: it is refused as before unless the stream
+  /// still has this version. 0: any.
+  raft::log_index expected_version{};
 };
 
 struct stream_version {

@@ -366,6 +366,8 @@ call_reply meta_core::update(const change_call& call) {
   if (auto why = admission(call).check_scaling(config)) return refusal_of(call, *why);
   const stream_config& old = *registry.find(call.stream);
   stream_assignment stream = *catalog_.find(call.account, call.stream);
+  if (call.expected_version != raft::log_index{} && call.expected_version != stream.version)
+    return refusal_of(call, lack_of_room(config.storage));
   const std::int64_t growth =
       std::max<std::int64_t>(config.max_bytes, 0) - std::max<std::int64_t>(old.max_bytes, 0);
   for (const raft::node_id peer : stream.peers) {
