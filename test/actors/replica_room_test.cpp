@@ -150,6 +150,21 @@ TEST_CASE_METHOD(replica_at_limit, "room: a leader hands over only to a majority
   CHECK(core.hands_over() == (full == 0));
 }
 
+TEST_CASE_METHOD(replica_at_limit, "room: publishes wait a second for a successor with room") {
+  budget.limit_room = budget.limit;
+  lead(0s, 0);
+  CHECK(core.awaits_successor());
+  budget.limit_room = -1;
+  lead(5s, 0);
+  lead(5500ms, 0);
+  CHECK(core.awaits_successor());
+  CHECK(core.next_due() == 6s);
+  SECTION("the handover does not begin") { lead(6s, 0); }
+  SECTION("a follower gets full too") { lead(5600ms, 1); }
+  SECTION("it has ceased to lead") { follow(5600ms); }
+  CHECK_FALSE(core.awaits_successor());
+}
+
 TEST_CASE_METHOD(replica_at_limit, "room: after a purge the followers have time to report") {
   lead(0s, 2);
   budget.limit_room = budget.limit;

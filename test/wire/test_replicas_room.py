@@ -42,6 +42,14 @@ class Room(RoomCase):
         self.purge(n0, "OWN")
         self.await_recovery(n0)
 
+    def test_a_leader_that_gets_full_holds_publishes_for_its_successor(self) -> None:
+        n0, _, small = self.with_limits(64, 64, 1)
+        self.stream()
+        self.lead(small)
+        a = self.at(n0)
+        self.assertEqual([a.publish("s.a", BODY).get("seq") for _ in range(16)], list(range(1, 17)))
+        self.assertIsNot(self.leader(), small)
+
     def test_a_follower_stops_at_its_limit_and_skips_to_a_purge(self) -> None:
         n0, _, small = self.with_limits(64, 64, 1)
         self.outgrow(n0, small, storage="memory")

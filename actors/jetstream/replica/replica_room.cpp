@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "actors/jetstream/report/cluster_board.hpp"
+#include "actors/jetstream/stream/stream_service.hpp"
 #include "actors/observe/logger.hpp"
 #include "storage/disk_reserve.hpp"
 
@@ -70,6 +71,7 @@ void replica_room::begin_turn(bool is_log_full, bool has_failed) {
   core_.on_turn(budget(), member_.progress_of_leader(), s_.turns.home().now());
   if (member_.is_leader()) lead();
   else follow(has_failed);
+  s_.service.set_awaits_successor(core_.awaits_successor());
   s_.alarm.not_after(core_.next_due());
 }
 

@@ -12,6 +12,8 @@ namespace {
 constexpr std::int64_t most_limit_grace = 8 << 20, most_overdraft = 64 << 20;
 /// Within this time the other nodes have reported what follows from an entry.
 constexpr std::chrono::milliseconds room_reports_settle{1000}, room_handover_delay{500};
+/// A handover that has not begun by then may never do so, and publishers need their refusals.
+constexpr std::chrono::milliseconds max_wait_for_room{1000};
 constexpr std::chrono::milliseconds room_poll_interval{250};
 constexpr std::chrono::seconds overdraw_after_stall{2}, abstain_after_stall{5}, abstain_for{2};
 constexpr std::chrono::seconds failure_returns_within{5};
@@ -85,7 +87,7 @@ bool room_core::admits(const node_budget& budget, std::int64_t own_bytes, std::i
 }
 
 bool room_core::follow(const follower_view& in) {
-  is_quorum_full_ = hands_over_ = false;
+  is_quorum_full_ = hands_over_ = awaits_successor_ = false;
   outdone_since_.reset();
   // Each reopening shows the size of the files, before the log's entries change it again.
   if (in.has_failed) failing_until_ = now_ + failure_returns_within;
@@ -129,8 +131,10 @@ std::optional<room_core::nanos> room_core::lead(std::span<const raft::peer_statu
   // Followers with the same limit reach and leave it a moment after their leader.
   is_quorum_full_ = lacks_room_for_quorum(peers) && !is_near_limit_
                     && (!relieved_since_ || has_lasted(relieved_since_, room_reports_settle));
-  track_since(outdone_since_, budget_.is_exceeded() && 2 * voters.with_room > voters.all, now_);
+  const bool has_successors = 2 * voters.with_room > voters.all;
+  track_since(outdone_since_, budget_.is_exceeded() && has_successors, now_);
   hands_over_ = has_lasted(outdone_since_, room_handover_delay);
+  awaits_successor_ = has_successors && !has_lasted(outdone_since_, max_wait_for_room);
   if (2 * voters.full <= voters.all || !has_lasted(stalled_since_, abstain_after_stall))
     return std::nullopt;
   stalled_since_.reset();

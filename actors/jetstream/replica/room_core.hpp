@@ -64,6 +64,9 @@ public:
   bool is_quorum_full() const { return is_quorum_full_; }
   /// Its node is at the limit, and a successor could take messages.
   bool hands_over() const { return hands_over_; }
+  /// Returns whether a publish that finds the node at its limit waits for such a successor. That is
+  /// known beforehand, since another stream may reach the limit between two turns.
+  bool awaits_successor() const { return awaits_successor_; }
 
 private:
   /// The bytes by which the streams of the node may still grow.
@@ -80,6 +83,7 @@ private:
   std::int64_t most_bytes_ = 0; // of this replica, since its files began to fail
   nanos failing_until_ = nanos::min();
   bool is_near_limit_ = false, overdraws_ = false, is_quorum_full_ = false, hands_over_ = false;
+  bool awaits_successor_ = false;
 };
 
 } // namespace troupe::jetstream

@@ -289,7 +289,7 @@ void stream_actor::check_snapshots() {
 
 void stream_actor::look_for_damage(stream_seq seq, unsigned attempts) {
   turns_.soon(); // a replica repairs the damage
-  if (!life_.is_sound() || !core_->store().is_paged() || attempts == 0) return;
+  if (!life_.is_sound() || attempts == 0) return;
   if (const auto m = core_->store().read(seq); !m && m.error().code == errc::unavailable)
     turns_.read_elsewhere(core_->store(), seq,
                           [this, seq, attempts] { look_for_damage(seq, attempts - 1); });

@@ -12,7 +12,7 @@ stream_intake::stream_intake(stream_core& core, const stream_facts& facts,
       fast_(core, replies_, *limits_, limits_->of(account)) {}
 
 void stream_intake::publish(const published_message& m, std::int64_t now, held_answers& out) {
-  if (backlog_.empty() && !core_.is_on_hold() && !take(m, now, out)) return;
+  if (backlog_.empty() && !core_.is_on_hold() && !awaits_room() && !take(m, now, out)) return;
   if (is_backlog_full()) return refuse(m, make_api_error(api_errc::stream_too_many_requests), out);
   backlog_.push_back({std::string(m.subject), std::string(m.reply), std::string(m.headers),
                       std::string(m.body), m.senders, m.stamp});
@@ -82,7 +82,7 @@ std::size_t stream_intake::refuse_waiting(const api_error& why, bool has_success
 }
 
 std::int64_t stream_intake::next_due() const {
-  if (!backlog_.empty()) return 0;
+  if (!backlog_.empty()) return awaits_room() ? never : 0;
   return std::min({std::max(core_.next_due(), core_.clock().wall(core_paused_until_)),
                    atomic_.next_due(), fast_.next_due()});
 }
@@ -108,7 +108,7 @@ blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
 }
 
 blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) {
-  for (step_budget budget; budget && !backlog_.empty(); backlog_.pop_front()) {
+  for (step_budget budget; budget && !backlog_.empty() && !awaits_room(); backlog_.pop_front()) {
     const waiting_message& m = backlog_.front();
     const std::uint64_t waits = core_.store().page_waits();
     const auto missing = take(m.view(), now, out);

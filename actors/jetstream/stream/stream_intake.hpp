@@ -47,6 +47,8 @@ public:
   /// The text that replaces each `stored` answer after a failure of the disk.
   std::string refusal(const api_error& why) const { return replies_.refusal(why); }
 
+  /// While this is on, messages that find the server at its limit wait in the backlog.
+  void set_awaits_successor(bool on) { awaits_successor_ = on; }
   /// A refusal would overtake the messages that wait for a read.
   bool has_backlog() const { return !backlog_.empty(); }
   bool is_backlog_full() const { return backlog_bytes_ > max_backlog_bytes; }
@@ -82,6 +84,7 @@ private:
     }
   };
 
+  bool awaits_room() const { return awaits_successor_ && !core_.usage().server_has_room(); }
   /// Returns the argument for load() if the message has to wait.
   std::optional<stream_seq> take(const published_message& published, std::int64_t now,
                                  held_answers& out);
@@ -103,6 +106,7 @@ private:
   std::size_t left_from_hold_ = 0; // the first ones of the backlog
   read_attempts backlog_reads_, core_reads_;
   std::int64_t core_paused_until_ = 0; // steady
+  bool awaits_successor_ = false;
 };
 
 } // namespace troupe::jetstream

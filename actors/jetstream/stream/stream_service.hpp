@@ -119,6 +119,9 @@ public:
   void give_back_waiting(const std::function<void(const published_message&)>& take) {
     intake_->give_back_waiting(take);
   }
+  void set_awaits_successor(bool on) {
+    if (intake_) intake_->set_awaits_successor(on);
+  }
   staged_batches take_atomic_batches() { return intake_->atomic().take_all(); }
   std::vector<open_fast_batch> open_fast_batches() { return intake_->fast().all(); }
   void resume(const open_fast_batch& one) { intake_->fast().resume(one, read_time()); }
