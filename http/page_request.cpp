@@ -2,6 +2,7 @@
 
 #include "http/endpoints/healthz.hpp"
 #include "http/json_options.hpp"
+#include "http/status/group_reports.hpp"
 
 namespace troupe::http {
 
@@ -153,6 +154,7 @@ page_answer answer_page(pages& from, std::string_view page, std::string_view opt
   if (page == "LEAFZ") return answer(in, read_leafz, from, &pages::leafz);
   if (page == "ACCOUNTZ") return answer(in, read_accountz, from, &pages::accountz);
   if (page == "STATZ") return answer(in, read_accstatz, from, &pages::accstatz);
+  if (page == "JSZ" && in.flag(led_groups_option)) return as_answer(from.led_groups());
   if (page == "JSZ") return answer(in, read_jsz, from, &pages::jsz);
   if (page == "ACCOUNT.JSZ") return answer(in, read_jsz, from, &pages::account_jsz);
   if (page == "IPQUEUESZ") return answer(in, read_ipqueuesz, from, &pages::ipqueuesz);

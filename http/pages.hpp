@@ -62,6 +62,8 @@ public:
   result<std::string> backlogz(const leader_question& q) { return leaders_.backlogz(q, now_()); }
   result<std::string> leaderz(const leader_question& q) { return leaders_.leaderz(q, now_()); }
   result<std::string> answer_peer(const leader_request& r) { return leaders_.serve(r, now_()); }
+  result<stopz_page> stopz(const stopz_options& options) { return leaders_.stopz(options); }
+  result<std::string> led_groups() { return leaders_.serve_led_groups(); }
   /// To be called periodically.
   void free_old_figures() { leaders_.forget_old(); }
   result<std::string> actorz();

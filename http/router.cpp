@@ -130,6 +130,13 @@ response leaderz(pages& from, const query& q) {
   if (!page && page.error().code == errc::not_found) return text(404, page.error().context);
   return as_response(page);
 }
+response stopz(pages& from, const query& q) {
+  const auto options = parse_stopz(q);
+  if (!options) return failed(options.error());
+  auto page = from.stopz(*options);
+  if (!page) return failed(page.error());
+  return json(std::move(page->body), page->may_stop ? 200 : 503);
+}
 response routez(pages& from, const query& q) {
   return answer(from, q, parse_routez, &pages::routez);
 }
@@ -181,7 +188,8 @@ struct route {
 };
 
 bool waits_for_other_servers(const route& page, const query& params) {
-  if (page.serve != statusz) return page.serve == backlogz || page.serve == leaderz;
+  if (page.serve != statusz)
+    return page.serve == backlogz || page.serve == leaderz || page.serve == stopz;
   const auto options = parse_statusz(params);
   return options && options->peers;
 }
@@ -219,6 +227,7 @@ constexpr route routes[] = {
     {"/historyz", "/historyz", historyz},
     {"/backlogz", "/backlogz", backlogz},
     {"/leaderz", "/leaderz", leaderz},
+    {"/stopz", nullptr, stopz},
     {"/consumerz", "/consumerz", consumerz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted
 };

@@ -16,7 +16,7 @@ std::string render_index(const std::string& base_path) {
       {"/raftz", "Raft Groups"}, {"/healthz", "Health Probe"},   {"/actorz", "Actors"},
       {"/debug/vars", "Expvar"}, {"/metrics", "Metrics"}, {"/ui", "Dashboard"}, {"/statusz", "Problems"},
       {"/streamz", "Streams of the Cluster"}, {"/mqttz", "MQTT Sessions"}, {"/historyz", "The Last Hour"},
-      {"/backlogz", "Consumers of the Cluster"},
+      {"/backlogz", "Consumers of the Cluster"}, {"/stopz", "May This Server Stop?"},
   };
   auto base = base_path == "/" ? std::string{} : base_path;
   std::string out = "<html lang=\"en\">\n  <head>\n    <title>Troupe</title>\n    <style>\n"

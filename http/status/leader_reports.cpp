@@ -7,6 +7,9 @@
 #include <utility>
 
 #include "actors/observe/cluster_snapshot.hpp"
+#include "actors/reactor/reactor.hpp"
+#include "actors/workers/lane_board.hpp"
+#include "http/status/group_reports.hpp"
 
 namespace troupe::http {
 namespace {
@@ -15,6 +18,7 @@ constexpr std::size_t most_leader_bytes = 1024 * 1024;
 constexpr std::chrono::seconds leader_timeout{5};
 constexpr std::chrono::milliseconds relay_wait{500};
 constexpr std::size_t most_relays = 3;
+constexpr std::chrono::seconds led_groups_timeout{3};
 
 /// A message above `max_payload` would close a leaf connection. The rest is for the envelope.
 std::size_t bytes_for_a_leaf(const config::server_options& options) {
@@ -69,6 +73,17 @@ std::string leader_request_body(const leader_question& question,
     w.member_if("domain", options.js.domain);
     w.member_if("no_domain", options.js.domain.empty());
     w.member("max_bytes", bytes_for_a_leaf(options));
+  });
+}
+
+/// A JSZ request to all servers that only `server` answers. The answer lists no stream, because it
+/// may have to cross a leaf connection.
+std::string meta_group_question(const std::string& server, const config::server_options& options) {
+  return compact_document([&](json_writer& w) {
+    w.member("server_name", server);
+    w.member("exact_match", true);
+    w.member_if("domain", options.js.domain);
+    w.member("leader_only", true);
   });
 }
 
@@ -289,11 +304,74 @@ result<std::string> leader_reports::relay(const leader_question& question, obser
   });
 }
 
+result<stopz_page> leader_reports::stopz(const stopz_options& options) {
+  const auto node = source_.node();
+  if (!node) return node.error();
+  const auto all = source_.jetstream(
+      {.depth = observe::jetstream_depth::streams, .with_cluster_streams = true, .only_led = true});
+  if (!all) return all.error();
+  if (!*all) {
+    stop_evidence none;
+    none.server = node->server_name;
+    none.is_starting = node->options->jetstream && !source_.is_removed_from_jetstream();
+    return render_stopz(options, none);
+  }
+  const auto began = std::chrono::steady_clock::now();
+  std::vector<server_answer> answers;
+  if ((*all)->is_clustered()) answers = ask_for_led_groups(*node, *(*all)->meta);
+  // An answer counts if it has come for this page, or just before.
+  const auto max_age = std::max<std::chrono::nanoseconds>(std::chrono::steady_clock::now() - began,
+                                                          2 * reply_cache::reused_for);
+  return render_stopz(options, gather_stop_evidence(node->server_name, **all, answers, max_age));
+}
+
+result<std::string> leader_reports::serve_led_groups() {
+  const auto node = source_.node();
+  if (!node) return node.error();
+  const auto all =
+      source_.jetstream({.depth = observe::jetstream_depth::streams, .only_led = true});
+  if (!all) return all.error();
+  if (!*all) return error{errc::unavailable, "JetStream does not run"};
+  return write_led_groups(**all,
+                          trouble_of_server(node->lame_duck, lane_board::report(steady_now())));
+}
+
+/// The replicas of a stream are in one cluster unless it moves, so routes lead to their servers.
+/// Only the meta leader may be out of direct reach.
+std::vector<server_answer> leader_reports::ask_for_led_groups(const observe::node_snapshot& node,
+                                                              const observe::meta_snapshot& meta) {
+  const std::vector<observe::jetstream_peer> linked = source_.jetstream_peers();
+  std::map<std::string, std::string> bodies, subjects;
+  std::vector<server_answer> out;
+  // Not by the meta group's members: a server whose own member has failed knows none.
+  for (const observe::jetstream_peer& peer : linked)
+    if (const std::string id = linked_server_id(linked, peer.name); !id.empty()) {
+      bodies[peer.name] = std::string(led_groups_question);
+      subjects[peer.name] = "$SYS.REQ.SERVER." + id + ".JSZ";
+    }
+  for (const replica_info& member : meta.group.replicas) {
+    if (member.name == node.server_name || bodies.contains(member.name)) continue;
+    if (member.offline) {
+      out.push_back(server_answer{member.name, request_outcome::down});
+    } else if (member.name == meta.group.leader) {
+      bodies[member.name] = meta_group_question(member.name, *node.options);
+      subjects[member.name] = "$SYS.REQ.SERVER.PING.JSZ";
+    }
+  }
+  const auto send = [&](const std::string& server, const monitor_source::reply_handler& then) {
+    source_.ask_system(subjects.at(server), bodies.at(server), led_groups_timeout, then);
+  };
+  for (auto& one : group_poll_.ask(bodies, led_groups_timeout, send))
+    out.push_back(std::move(one.second));
+  return out;
+}
+
 void leader_reports::forget_old() {
   const auto now = std::chrono::steady_clock::now();
   if (const std::unique_lock idle(table_mutex_, std::try_to_lock); idle && now >= table_expires_)
     table_.reset();
   poll_.forget_old();
+  group_poll_.forget_old();
 }
 
 } // namespace troupe::http

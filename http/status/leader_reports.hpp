@@ -1,9 +1,10 @@
-// Gets the figures of /backlogz and /leaderz from the leaders of streams, over the system account,
-// and answers such requests of other servers. Nothing is counted or sent until a page asks.
+// Gets the figures of /backlogz, /leaderz and /stopz from the leaders of streams, over the system
+// account, and answers other servers. Nothing is counted or sent until a page asks.
 //
 // Any thread that may wait for the reactors. A page waits for other servers at most
 // `reply_cache::longest_wait`; a later answer serves the next page. A server without JetStream has
-// no catalog, so it asks a relay, a peer with JetStream, for the whole page.
+// no catalog, so it asks a relay, a peer with JetStream, for the whole page. /stopz differs: it has
+// no use for late answers and waits up to 3 s, and it needs no relay.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "http/endpoints/backlogz.hpp"
+#include "http/endpoints/stopz.hpp"
 #include "http/json_options.hpp"
 #include "http/monitor_source.hpp"
 #include "http/status/peer_poll.hpp"
@@ -38,6 +40,9 @@ public:
   result<std::string> leaderz(const leader_question& question, observe::wall_time now);
   /// Of this server's streams, unless the request is relayed.
   result<std::string> serve(const leader_request& request, observe::wall_time now);
+  result<stopz_page> stopz(const stopz_options& options);
+  /// Answers another server's /stopz with the groups that this server leads.
+  result<std::string> serve_led_groups();
   /// Frees the figures that no page has asked for lately.
   void forget_old();
 
@@ -52,10 +57,13 @@ private:
   result<std::string> ask_relay(const leader_question& question,
                                 const config::server_options& options, observe::wall_time now);
   result<std::string> relay(const leader_question& question, observe::wall_time now);
+  std::vector<server_answer> ask_for_led_groups(const observe::node_snapshot& node,
+                                                const observe::meta_snapshot& meta);
 
   monitor_source& source_;
   status_board& board_;
   peer_poll poll_;
+  peer_poll group_poll_{std::size_t{16} * 1024 * 1024}; // a whole JSZ is large
   std::mutex table_mutex_; // of the next three; held while the streams report
   std::optional<backlog_table> table_;
   reply_cache::time_point counted_, table_expires_;

@@ -10,7 +10,7 @@
 namespace troupe::http {
 
 struct peer_poll::inbox {
-  static constexpr std::size_t most_reply_bytes = 2 * 1024 * 1024;
+  explicit inbox(std::size_t max_bytes) : max_reply_bytes(max_bytes) {}
 
   bool begin(const std::string& server, const std::string& question,
              std::chrono::milliseconds wait) {
@@ -21,7 +21,7 @@ struct peer_poll::inbox {
   void on_reply(const std::string& server, const std::string& question,
                 const result<std::string_view>& reply) {
     server_answer ended{server, request_outcome::timed_out};
-    if (reply && reply->size() <= most_reply_bytes) {
+    if (reply && reply->size() <= max_reply_bytes) {
       ended.outcome = request_outcome::answered;
       ended.body = std::make_shared<const std::string>(*reply);
     } else if (!reply && reply.error().code == errc::not_found) {
@@ -32,12 +32,14 @@ struct peer_poll::inbox {
     changed.notify_all();
   }
 
+  const std::size_t max_reply_bytes;
   std::mutex mutex;
   std::condition_variable changed;
   reply_cache answers;
 };
 
-peer_poll::peer_poll() : inbox_(std::make_shared<inbox>()) {}
+peer_poll::peer_poll(std::size_t max_reply_bytes)
+    : inbox_(std::make_shared<inbox>(max_reply_bytes)) {}
 
 std::map<std::string, server_answer>
 peer_poll::ask(const std::map<std::string, std::string>& questions, std::chrono::milliseconds wait,

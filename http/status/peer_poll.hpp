@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
@@ -20,7 +21,9 @@ public:
   using sender =
       std::function<void(const std::string& server, const monitor_source::reply_handler& then)>;
 
-  peer_poll();
+  /// A larger reply counts as none.
+  explicit peer_poll(std::size_t max_reply_bytes);
+  peer_poll() : peer_poll(std::size_t{2} * 1024 * 1024) {}
 
   /// The latest answer to each question; both are keyed by server. `send` runs on this thread.
   std::map<std::string, server_answer> ask(const std::map<std::string, std::string>& questions,

@@ -265,7 +265,7 @@ TEST_CASE("router: only pages that ask other servers leave the monitor's thread"
   refusing.stop();
   router routes(from, "", &refusing);
   const auto is_deferred = [&](const char* target) { return bool(routes.handle(target).later); };
-  for (const char* target : {"/backlogz", "/leaderz?stream=S", "/statusz?peers=1"})
+  for (const char* target : {"/backlogz", "/leaderz?stream=S", "/statusz?peers=1", "/stopz"})
     CHECK(is_deferred(target));
   for (const char* target : {"/healthz?peers=1", "/statusz", "/statusz?peers=x"})
     CHECK_FALSE(is_deferred(target));
