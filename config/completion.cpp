@@ -24,6 +24,7 @@ flag_values_help values_of(const flag_help& flag) {
   if (flag.value.starts_with("<signal>"))
     return {completes::words, "ldm stop quit term reopen reload"};
   if (flag.value == "<order>") return {completes::words, top_orders};
+  if (flag.value == "<effects>") return {completes::words, stop_effect_words};
   if (flag.value == "<format>") return {completes::words, "text json"};
   return {};
 }

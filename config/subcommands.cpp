@@ -5,6 +5,7 @@
 #include <cmath>
 #include <utility>
 
+#include "config/duration.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/text.hpp"
 
@@ -33,8 +34,14 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
        "[<address>]",
        "Show the problems, figures, peers and links of a server",
        address
-           + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem.\n",
-       {json, timeout, ca},
+           + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem.\n"
+             "With --may-stop: 0 yes, 3 not yet, 4 only with --accept. <effects> is a list such as "
+             "offline,lost: offline for one replica in files, no_quorum for two replicas, lost for "
+             "one replica in memory.\n",
+       {json, timeout, ca,
+        flag("--may-stop", "", "Show instead whether a stop of the server would harm a stream"),
+        flag("--wait", "<duration>", "With --may-stop: wait this long for a yes, such as 5m"),
+        flag("--accept", "<effects>", "With --may-stop: allow these effects of every stop")},
        ""},
       {"top",
        "[<address>]",
@@ -202,6 +209,8 @@ std::string set_command_words(operator_command& out, const subcommand& command,
   }
   if (out.all && out.verb != "rescue") return "--all belongs to rescue";
   if ((out.hang || out.release) && out.verb != "lane") return "--hang and --release belong to lane";
+  if (!out.may_stop && (out.wait.count() > 0 || !out.accepted.empty()))
+    return "--wait and --accept belong to --may-stop";
   if (out.hang && out.release) return "give either --hang or --release";
   if (out.verb == "rescue" && !out.all && !out.help) {
     if (words.empty() || words[0].empty() || words[0] == "*") return "name a stream, or give --all";
@@ -240,6 +249,7 @@ bool* switch_of(operator_command& out, std::string_view flag) {
   if (flag == "--hang") return &out.hang;
   if (flag == "--release") return &out.release;
   if (flag == "--actors") return &out.actors;
+  if (flag == "--may-stop") return &out.may_stop;
   if (flag == "--all") return &out.all;
   if (flag == "--dry-run") return &out.dry_run;
   return flag == "--force" ? &out.force : nullptr;
@@ -252,6 +262,28 @@ int64_t* number_of(operator_command& out, std::string_view flag) {
   if (flag == "--keep") return &out.keep;
   if (flag == "--run") return &out.run;
   return flag == "--replicas" ? &out.replicas : nullptr;
+}
+
+/// Takes seconds as the other flags do, or a duration. Returns what the flag expects otherwise.
+std::string set_stop_wait(operator_command& out, const std::string& text) {
+  const auto span = parse_duration(!text.empty() && is_digit(text.back()) ? text + "s" : text);
+  if (!span || *span < std::chrono::milliseconds(1) || *span > std::chrono::hours(24))
+    return "a duration from 1ms to 24h, such as 90s or 5m";
+  out.wait = std::chrono::duration_cast<std::chrono::milliseconds>(*span);
+  return {};
+}
+
+/// Returns what the flag expects if `text` is no list of effects.
+std::string add_accepted_effects(operator_command& out, const std::string& text) {
+  for (size_t begin = 0; begin <= text.size();) {
+    const size_t end = std::min(text.find(',', begin), text.size());
+    if (!is_among_words(text.substr(begin, end - begin), stop_effect_words))
+      return "some of " + std::string(stop_effect_words) + ", parted by commas";
+    begin = end + 1;
+  }
+  if (!out.accepted.empty()) out.accepted += ',';
+  out.accepted += text;
+  return {};
 }
 
 /// Returns what the flag expects if `text` is not that.
@@ -274,6 +306,8 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
     (flag == "--user" ? out.user : flag == "--config" ? out.config_file : out.token_file) = text;
     return text.empty() ? "a name" : "";
   }
+  if (flag == "--wait") return set_stop_wait(out, text);
+  if (flag == "--accept") return add_accepted_effects(out, text);
   if (flag == "--subject") {
     out.subject = text;
     return text.empty() ? "a subject" : "";

@@ -37,6 +37,9 @@ const std::vector<actor_kind>& actor_kinds();
 inline constexpr std::string_view top_orders =
     "pending msgs_to msgs_from bytes_to bytes_from subs cid last idle uptime rtt";
 
+/// The words of `status --accept`, as /stopz takes them.
+inline constexpr std::string_view stop_effect_words = "offline no_quorum lost";
+
 /// A call of reload, cluster, migrate, mqtt, status or top.
 struct operator_command {
   std::string name;
@@ -45,9 +48,10 @@ struct operator_command {
   std::string client_id, account, directory, subject, origin, actor;
   std::string config_file, user, token_file;
   bool help = false, json = false, all = false, dry_run = false, force = false;
-  bool hang = false, release = false, actors = false;
+  bool hang = false, release = false, actors = false, may_stop = false;
+  std::string accepted; // some of `stop_effect_words`, parted by commas
   std::string ca_file, key_file, sort = "pending";
-  std::chrono::milliseconds timeout{30'000}, interval{2'000};
+  std::chrono::milliseconds timeout{30'000}, interval{2'000}, wait{0};
   int64_t count = 0, limit = 20, run = 0, replicas = 0, keep = 0;
   restore_flags restore;
 };

@@ -4,6 +4,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -19,6 +21,7 @@
 #include "actors/main/stream_commands.hpp"
 #include "config/subcommands.hpp"
 #include "http/status/status_text.hpp"
+#include "http/status/stop_text.hpp"
 #include "protocol/base64.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/text.hpp"
@@ -29,6 +32,7 @@ namespace {
 using config::operator_command;
 
 constexpr int exit_failed = 1, exit_wrong_use = 2, exit_critical = 3;
+constexpr int exit_stop_later = 3, exit_stop_needs_accept = 4;
 
 bool print_now(std::string_view text) {
   return std::fwrite(text.data(), 1, text.size(), stdout) == text.size()
@@ -134,15 +138,22 @@ bool looks_like_pid_file(const std::string& target) {
          && std::filesystem::is_regular_file(target, ignored);
 }
 
-result<std::string> fetch_page(const operator_command& command, const std::string& path) {
+error unexpected_answer(const operator_command& command, errc code, const std::string& what) {
+  return error{
+      code,
+      fmt::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
+                  what, redacted_url(config::monitor_url(command.target)))};
+}
+
+/// Returns the answer of any status but 401 and 403. Errors: `unavailable` if a later try may help.
+result<http_answer> fetch_answer(const operator_command& command, const std::string& path) {
   if (looks_like_pid_file(command.target))
     return error{errc::malformed,
                  fmt::format("{} is a file. Give the server's monitoring port (-m or http_port) as "
                              "a port, host:port or URL, as in `troupe {} 127.0.0.1:8222`",
                              command.target, command.name)};
   http_question question;
-  const std::string base = config::monitor_url(command.target);
-  question.url = base + path;
+  question.url = config::monitor_url(command.target) + path;
   question.timeout = command.timeout;
   question.max_body_bytes = 64 * 1024 * 1024;
   if (std::string login = monitor_authorization(); !login.empty()) {
@@ -157,17 +168,60 @@ result<std::string> fetch_page(const operator_command& command, const std::strin
     question.tls = *tls;
   }
   auto answer = http_fetch(std::move(question), {});
-  if (answer && answer->status == 200) return std::move(answer->body);
-  if (answer && (answer->status == 401 || answer->status == 403))
+  if (!answer) return unexpected_answer(command, answer.error().code, answer.error().context);
+  if (answer->status == 401 || answer->status == 403)
     return error{errc::unauthorized,
                  fmt::format("HTTP status {}. Set TROUPE_MONITOR_LOGIN=user:password or "
                              "TROUPE_MONITOR_TOKEN, of a system user or of a role with monitor",
                              answer->status)};
-  return error{
-      errc::unavailable,
-      fmt::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
-                  answer ? fmt::format("HTTP status {}", answer->status) : answer.error().context,
-                  redacted_url(base))};
+  return answer;
+}
+
+result<std::string> fetch_page(const operator_command& command, const std::string& path) {
+  auto answer = fetch_answer(command, path);
+  if (!answer) return answer.error();
+  if (answer->status == 200) return std::move(answer->body);
+  return unexpected_answer(command, errc::unavailable,
+                           fmt::format("HTTP status {}", answer->status));
+}
+
+/// Errors: `unavailable` if a later try may help.
+result<http::stop_report> fetch_stop_report(const operator_command& command) {
+  const auto answer = fetch_answer(command, "/stopz?accept=" + command.accepted);
+  if (!answer) return answer.error();
+  if (answer->status != 200 && answer->status != 503)
+    return unexpected_answer(
+        command, errc::not_found,
+        fmt::format("HTTP status {} for /stopz, which older releases lack", answer->status));
+  auto report = http::report_stop(answer->body);
+  if (report || answer->status == 200) return report;
+  constexpr size_t max_shown_bytes = 200;
+  return error{errc::unavailable,
+               http::printable(trim(answer->body, crlf).substr(0, max_shown_bytes))};
+}
+
+/// Asks again until the answer is final or `--wait` is over, and prints the last answer.
+int run_may_stop(const operator_command& command) {
+  using steady = std::chrono::steady_clock;
+  constexpr steady::duration min_pause = std::chrono::milliseconds(500);
+  const steady::time_point end = steady::now() + command.wait;
+  for (;;) {
+    const steady::time_point asked = steady::now();
+    const auto report = fetch_stop_report(command);
+    const steady::time_point now = steady::now();
+    const bool may_change = report ? report->verdict == http::stop_verdict::wait
+                                   : report.error().code == errc::unavailable;
+    if (may_change && now < end) {
+      // With thousands of streams the page costs every server some work.
+      const steady::duration pause = std::max<steady::duration>(min_pause, 2 * (now - asked));
+      std::this_thread::sleep_until(std::min(now + pause, end));
+      continue;
+    }
+    if (!report) return command_failed(command, report.error());
+    print_now(command.json ? report->json + "\n" : report->text);
+    if (report->verdict == http::stop_verdict::yes) return 0;
+    return may_change ? exit_stop_later : exit_stop_needs_accept;
+  }
 }
 
 int run_status(const operator_command& command) {
@@ -234,6 +288,7 @@ std::optional<int> run_operator_command(std::span<const std::string> args) {
     if (!text) return command_failed(*command, text.error());
     return print_now(*text) ? 0 : exit_failed;
   }
+  if (command->may_stop) return run_may_stop(*command);
   if (command->name == "status") return run_status(*command);
   if (command->name == "top") return run_top(*command);
   if (is_stream_command(command->name)) {
