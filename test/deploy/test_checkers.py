@@ -14,7 +14,7 @@ from faults.expectations import Event, judge  # noqa: E402
 from faults.jetstream.checkers import Delivery, Operation, came_again, differences, doubles, lost, not_linearizable, overtaken, repeated  # noqa: E402
 from faults.jetstream.objects import ObjectTrial  # noqa: E402
 from faults.jetstream.trial import Tally  # noqa: E402
-from faults.quorum import groups_of  # noqa: E402
+from faults.quorum import groups_of, memory_losses  # noqa: E402
 from faults.run import Result  # noqa: E402
 from faults.scenario import read  # noqa: E402
 from faults.timeline import Slot, Term, Timeline  # noqa: E402
@@ -148,6 +148,16 @@ class Quorum(unittest.TestCase):
     def test_a_former_leader_vouches_for_nobody(self) -> None:
         (group,) = groups_of("b", {"a": self.page("c", "bcde"), "b": self.page("a", "acde")})
         self.assertIn("needs 3 of its 5 servers and would have 0", group.objection("b"))
+
+    def test_a_memory_stream_needs_another_current_copy(self) -> None:
+        def losses(voters: str, learners: str = "", storage: str = "memory", at_best: bool = False) -> list[str]:
+            page = self.page("a", voters, learners)
+            page["account_details"][0]["stream_detail"][0]["config"] = {"storage": storage}
+            return memory_losses("a", {"a": page}, at_best)
+
+        self.assertEqual(losses("", at_best=True), ["the stream A > S has its only replica in memory"])
+        self.assertEqual(losses("", "b"), ["the stream A > S has no other copy in memory that is known to be whole"])
+        self.assertEqual([losses("", storage="file"), losses("b"), losses("", "b", at_best=True)], [[], [], []])
 
     def test_an_observer_is_not_awaited(self) -> None:
         meta = {"leader": "a", "cluster_size": 1, "replicas": [{"name": "leaf", "current": True, "pending": True}]}

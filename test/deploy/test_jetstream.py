@@ -15,7 +15,7 @@ sys.path.insert(0, f"{TREE}/deploy/lib")
 from faults.address import Address, connect  # noqa: E402
 from faults.cluster import Cluster, give_jetstream, plan  # noqa: E402
 from faults.jetstream.trials import Trials  # noqa: E402
-from faults.upgrade import objections  # noqa: E402
+from faults.upgrade import Gates, objections  # noqa: E402
 from faults.workload import Load, Workload  # noqa: E402
 from raw_client import pub  # noqa: E402
 
@@ -181,6 +181,14 @@ class UpgradeGates(JetStreamCase):
         self.upgrade("--allow-downtime", "--wait", "30", code=0)
         self.assertEqual(self.restarted(), ["n1", "n2", "n3"])
 
+    def test_a_memory_stream_is_destroyed_only_on_request(self) -> None:
+        self.assertNotIn("error", api(self.nodes[0].address, "STREAM.CREATE.M", name="M", storage="memory"))
+        for flags in ((), ("--allow-downtime",)):
+            self.assertIn("the stream $G > M has its only replica in memory", self.upgrade(*flags, code=2))
+        self.assertEqual(self.restarted(), [])
+        self.upgrade("--allow-memory-loss", "--wait", "30", code=0)
+        self.assertEqual(self.restarted(), ["n1", "n2", "n3"])
+
     def test_a_repair_takes_no_second_node_down(self) -> None:
         self.cluster("kill", "n3")
         self.assertRegex(self.upgrade("--repair", code=1), r"stopped before n1, .* the meta group needs 2 .* \(n3: down or behind\)")
@@ -189,7 +197,7 @@ class UpgradeGates(JetStreamCase):
     def test_a_monitor_without_an_answer_opens_no_gate(self) -> None:
         nodes = SimpleNamespace(addresses={n.name: n.address for n in self.nodes}, monitors={n.name: n.monitor for n in self.nodes})
         nodes.monitors["n1"] += "/nothing"
-        self.assertIn("/jsz of n1 does not list its streams", "".join(objections(nodes, "n1")))
+        self.assertIn("/jsz of n1 does not list its streams", "".join(objections(nodes, "n1", Gates(0))))
 
     def test_healthz_gates_the_next_node(self) -> None:
         others = " ".join(str(node.process.pid) for node in self.nodes[1:])

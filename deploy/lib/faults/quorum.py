@@ -1,4 +1,4 @@
-"""Whether JetStream's groups keep a majority while one server is away, by the /jsz of all nodes."""
+"""What the stop of one server does to JetStream's groups: by its /stopz, or by the /jsz of all nodes if it lacks that page."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -39,14 +39,42 @@ class Group:
         return f"{self.name} needs {self.majority} of its {self.size} servers and would have {left}{cause}"
 
 
-def _blocks(page: dict[str, Any]) -> Iterator[tuple[str, Any]]:
-    yield "the meta group", page.get("meta_cluster")
+@dataclass(frozen=True)
+class Objection:
+    reason: str
+    loses_memory: bool = False  # the server may have the only whole copy of a memory stream
+
+
+def has_stop_page(monitor: str | None) -> bool:
+    return pages.answer(monitor, "stopz", PAGE_SECONDS)[0] in (200, 503)
+
+
+def ask_server(monitor: str | None, accepted: list[str]) -> list[Objection] | None:
+    """Returns the server's own objections to its stop, or None if it has no /stopz or does not answer."""
+    status, page = pages.answer(monitor, "stopz?accept=" + ",".join(accepted), PAGE_SECONDS)
+    if status not in (200, 503):
+        return None
+    if status == 200 and (page or {}).get("verdict") == "yes":
+        return []
+    found = [Objection(str(group.get("reason")), group.get("effect") == "lost")
+             for group in (page or {}).get("groups") or [] if group.get("verdict") != "yes"]
+    if not found:
+        raise Problem(f"its /stopz answers with {status} and no verdict")
+    return found
+
+
+def _streams(page: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
     for account in page.get("account_details") or []:
         for stream in account.get("stream_detail") or []:
-            name = f"{account.get('name')} > {stream.get('name')}"
-            yield f"the stream {name}", stream.get("cluster")
-            for consumer in stream.get("consumer_detail") or []:
-                yield f"the consumer {name} > {consumer.get('name')}", consumer.get("cluster")
+            yield f"{account.get('name')} > {stream.get('name')}", stream
+
+
+def _blocks(page: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    yield "the meta group", page.get("meta_cluster")
+    for name, stream in _streams(page):
+        yield f"the stream {name}", stream.get("cluster")
+        for consumer in stream.get("consumer_detail") or []:
+            yield f"the consumer {name} > {consumer.get('name')}", consumer.get("cluster")
 
 
 def _non_voters(view: dict[str, Any]) -> set[str]:
@@ -75,13 +103,29 @@ def groups_of(server: str, jsz: dict[str, dict[str, Any]]) -> list[Group]:
             for name, own in views.get(server, {}).items() if own]
 
 
-def fetch(jetstreams: dict[str, JetStream], monitors: dict[str, str | None]) -> dict[str, dict[str, Any]]:
-    """The pages of the nodes that are members of a JetStream cluster. Only nats-server's consumers are groups."""
+def memory_losses(server: str, jsz: dict[str, dict[str, Any]], at_best: bool = False) -> list[str]:
+    """Why the stop may destroy memory streams; `at_best`: even if all other replicas were current."""
+    groups = {group.name: group for group in groups_of(server, jsz)}
+    found = []
+    for name, stream in _streams(jsz.get(server, {})):
+        if (stream.get("config") or {}).get("storage") != "memory":
+            continue
+        group = groups.get(f"the stream {name}")
+        if group is None or not (stream.get("cluster") or {}).get("replicas"):
+            found.append(f"the stream {name} has its only replica in memory")
+        elif not at_best and not group.current - {server}:
+            found.append(f"the stream {name} has no other copy in memory that is known to be whole")
+    return found
+
+
+def fetch(jetstreams: dict[str, JetStream], monitors: dict[str, str | None], is_required: bool = True) -> dict[str, dict[str, Any]]:
+    """The pages by server name. `is_required`: a member of a JetStream cluster has to answer. Only nats-server's consumers are groups."""
     jsz = {}
     for name, its in jetstreams.items():
-        if its.clustered:
-            query = f"jsz?accounts=1&streams=1&limit={ACCOUNTS_MAX}" + ("" if its.of_troupe else "&consumers=1")
-            status, jsz[its.server] = pages.answer(monitors[name], query, PAGE_SECONDS)
-            if status != 200 or not jsz[its.server]:
-                raise Problem(f"/jsz of {name} does not list its streams, so their quorums are unknown")
+        query = f"jsz?accounts=1&streams=1&config=1&limit={ACCOUNTS_MAX}" + ("&consumers=1" if its.clustered and not its.of_troupe else "")
+        status, page = pages.answer(monitors[name], query, PAGE_SECONDS)
+        if status == 200 and page:
+            jsz[its.server] = page
+        elif its.clustered and is_required:
+            raise Problem(f"/jsz of {name} does not list its streams, so their quorums are unknown")
     return jsz

@@ -23,13 +23,15 @@ CHECK_SECONDS = 30
 CATCH_UP_SECONDS = 600
 POLL_SECONDS = 0.25
 TRY_SECONDS = 10
+UNFIT_SECONDS = 7  # a node whose disk hangs counts as down after 5 s
 LAME_DUCK_SECONDS = 60  # twice what the configuration of deploy/cluster has
 
 
 @dataclass(frozen=True)
 class Gates:
     wait: float  # for a node to catch up
-    allow_downtime: bool
+    allow_downtime: bool = False
+    allow_memory_loss: bool = False
 
 
 class Upgradable(Protocol):
@@ -156,19 +158,21 @@ def second_jetstreams(nodes: Upgradable) -> list[str]:
     return [f"{one} and {other} each have a JetStream of their own" for one, other in sorted(pairs)]
 
 
-def groups_by_node(nodes: Upgradable, names: list[str]) -> list[tuple[str, quorum.Group]]:
-    """Server names and their groups. A node that is down has none: replacing it takes nothing away."""
+def refuse_certain_harm(nodes: Upgradable, gates: Gates, note: Callable[[str], None]) -> None:
+    """Before any node is touched. A node that is down has no groups: replacing it takes nothing away."""
     found = survey(nodes.addresses, nodes.monitors)
-    jsz = quorum.fetch(found, nodes.monitors)
-    return [(found[name].server, group) for name in names if name in found for group in quorum.groups_of(found[name].server, jsz)]
-
-
-def refuse_certain_downtime(nodes: Upgradable, note: Callable[[str], None]) -> None:
-    """Before any node is touched."""
     try:
-        groups = groups_by_node(nodes, nodes.waiting())
+        jsz = quorum.fetch(found, nodes.monitors, is_required=not gates.allow_downtime)
     except Problem as problem:
         raise Problem(f"nothing was changed, because {problem}. --allow-downtime skips this check") from None
+    waiting = [found[name] for name in nodes.waiting() if name in found]
+    for its in waiting:
+        if not gates.allow_memory_loss and (lost := quorum.memory_losses(its.server, jsz, at_best=True)):
+            raise Problem(plain(f"nothing was changed, because a restart of {its.server} destroys {count(len(lost), 'stream')}: {lost[0]}. "
+                                "Give it three replicas, or pass --allow-memory-loss"))
+    if gates.allow_downtime:
+        return
+    groups = [(its.server, group) for its in waiting if its.clustered for group in quorum.groups_of(its.server, jsz)]
     for server, group in groups:
         if objection := group.objection(server, at_best=True):
             raise Problem(plain(f"nothing was changed, because without {server} {objection}. Give it three, or pass --allow-downtime"))
@@ -187,11 +191,40 @@ def patiently(check: Callable[[], list[str]], deadline: float, note: Callable[[s
     return [plain(text) for text in found]
 
 
-def objections(nodes: Upgradable, name: str) -> list[str]:
+def objections_by_jsz(nodes: Upgradable, name: str, gates: Gates) -> list[quorum.Objection]:
+    found = survey(nodes.addresses, nodes.monitors)
+    if name not in found:
+        return []
+    jsz = quorum.fetch(found, nodes.monitors, is_required=not gates.allow_downtime)
+    server = found[name].server
+    groups = quorum.groups_of(server, jsz) if found[name].clustered else []
+    lost = [] if gates.allow_memory_loss else quorum.memory_losses(server, jsz)
+    short = [text for group in groups if (text := group.objection(server))]
+    return [quorum.Objection(text, loses_memory=True) for text in lost] + [quorum.Objection(text) for text in short]
+
+
+def objections(nodes: Upgradable, name: str, gates: Gates) -> list[str]:
+    """Why the node must not stop now. A file stream with one replica is no reason."""
+    if gates.allow_downtime and gates.allow_memory_loss:
+        return []
+    accepted = ["offline"] + ["no_quorum"] * gates.allow_downtime + ["lost"] * gates.allow_memory_loss
     try:
-        return [text for server, group in groups_by_node(nodes, [name]) if (text := group.objection(server))]
+        found = quorum.ask_server(nodes.monitors[name], accepted)
+        if found is None:
+            found = objections_by_jsz(nodes, name, gates)
     except Problem as problem:
-        return [f"a group may lose its majority: {problem}"]
+        return [] if gates.allow_downtime else [f"a group may lose its majority: {problem}"]
+    return [one.reason for one in found if one.loses_memory or not gates.allow_downtime]
+
+
+def lasting_objections(nodes: Upgradable, name: str, gates: Gates) -> list[str]:
+    """Asks twice unless all nodes have /stopz. The others do not report their disks, so a leader whose disk hangs looks well at first."""
+    found = objections(nodes, name, gates)
+    its = None if found or gates.allow_downtime else jetstream_of(nodes.addresses[name], nodes.monitors[name])
+    if its is None or not its.clustered or all(map(quorum.has_stop_page, nodes.monitors.values())):
+        return found
+    time.sleep(UNFIT_SECONDS)
+    return objections(nodes, name, gates)
 
 
 def unhealthy(nodes: Upgradable, name: str) -> list[str]:
@@ -205,9 +238,10 @@ def upgrade(nodes: Upgradable, subject: str, known: list[str], gates: Gates, eve
     done: list[str] = []
     accepted = known + second_jetstreams(nodes)
     for name in nodes.waiting():
-        if not gates.allow_downtime and (wrong := patiently(partial(objections, nodes, name), gates.wait, note)):
+        if wrong := patiently(partial(lasting_objections, nodes, name, gates), gates.wait, note):
             raise Problem(f"stopped before {name}, because without it {'; '.join(wrong[:3])}. Bring those servers back, or pass "
-                          "--allow-downtime" + (f"\nto go back: {nodes.way_back(done)}" if done else ""))
+                          "--allow-downtime, and --allow-memory-loss for memory streams"
+                          + (f"\nto go back: {nodes.way_back(done)}" if done else ""))
         # A node that was not healthy before is under repair, and may need the next ones to get well.
         gated = jetstream_of(nodes.addresses[name], nodes.monitors[name]) and not unhealthy(nodes, name)
         before = version(nodes.addresses[name])
