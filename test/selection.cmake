@@ -20,7 +20,7 @@ troupe_list(TROUPE_QUICK wire
   mqtt mqtt5 mqtt_sessions mqtt_retained mqtt_store mqtt_cluster)
 troupe_list(TROUPE_QUICK service build log secrets unit)
 troupe_list(TROUPE_QUICK clients node python)
-troupe_list(TROUPE_QUICK deploy checkers expectations cluster)
+troupe_list(TROUPE_QUICK deploy checkers expectations cluster schedule service)
 troupe_list(TROUPE_QUICK soak verdict)
 
 # Only --all: long searches, and further variants of features that CI covers.
@@ -38,7 +38,7 @@ troupe_list(TROUPE_THOROUGH wire ocsp_links)
 troupe_list(TROUPE_THOROUGH wire tokens_keycloak tokens_kubernetes ui_login)
 troupe_list(TROUPE_THOROUGH service alerts package scenes)
 troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas backup_long)
-troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations super_cluster troubles)
+troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations sick super_cluster troubles)
 troupe_list(TROUPE_THOROUGH clients examples)
 troupe_list(TROUPE_THOROUGH deploy container)
 troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
@@ -66,6 +66,8 @@ troupe_list(TROUPE_CI_thread wire many_reactors)
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)
 # `nsc pull` waits only 1 s for its answers.
 troupe_list(TROUPE_SERIAL wire nsc nsc_manual)
+# One call that is a second late fails `full_service_within`.
+troupe_list(TROUPE_SERIAL deploy random sick)
 
 # Labels the tests of the current folder, in a build without sanitizer.
 function(troupe_select_tests)

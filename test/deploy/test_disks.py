@@ -70,6 +70,27 @@ write(new("../store-not"), b"kept")
         writer.wait()
         self.assertEqual((self.drive.cut_power(), self.content("f")), (4, [b""]))
 
+    def test_a_hanging_disk_blocks_writes_and_syncs_until_it_ends(self) -> None:
+        self.drive.set_hanging(True)
+        try:
+            writers = [self.start('write(new("../outside"), b"x"); f = new("f"); write(f, b"kept"); fsync(f)'), self.start('fsync(new("g"))')]
+            wait_until(lambda: self.drive.blocked == 2, "a write and a sync")
+            self.assertEqual((self.content("../outside", "f"), [writer.poll() for writer in writers]), ([b"x", b""], [None, None]))
+        finally:
+            self.drive.set_hanging(False)
+        self.assertEqual([writer.wait(SECONDS) for writer in writers], [0, 0])
+        self.assertEqual((self.drive.cut_power(), self.content("f")), (0, [b"kept"]))
+
+    def test_a_disk_with_errors_neither_writes_nor_syncs(self) -> None:
+        self.output('write(new("f"), b"lost")')
+        self.drive.fails = True
+        for code in ('write(new("g"), b"x")', 'fdatasync(new("f"))'):
+            self.assertIn("Input/output error", self.output(code))
+        self.assertEqual(self.output('write(new("../outside"), b"x")'), "")
+        self.drive.fails = False
+        self.assertEqual(self.output('f = new("h"); write(f, b"kept"); fsync(f)'), "")
+        self.assertEqual((self.drive.errors, self.drive.cut_power(), self.content("f", "g", "h")), (2, 4, [b"", b"", b"kept"]))
+
     def test_a_full_disk_has_room_for_what_is_deleted(self) -> None:
         self.write("store/spare", "x" * 8192)
         self.drive.set_full(True)

@@ -101,6 +101,9 @@ class Scenarios(ToolCase):
         self.refused("at is a time such as", fault=[{"kill": "n1", "at": "soon"}])
         self.refused("has no 'form', only kill, at, for", fault=[{"kill": "n1", "at": "1s", "form": "2s"}])
         self.refused("two faults at a time", fault=[{"cut": ["n1", "n2"], "at": 1, "for": 5}, {"silence": "n2", "at": 3}])
+        for second in ({"cut": ["n1", "n2"]}, {"kill": "n1"}):
+            self.refused("two faults at a time", fault=[{"freeze": "n1", "at": 1, "for": 5}, {**second, "at": 3}])
+        self.refused("two faults at a time", workload={"kv": 1}, fault=[{"disk_errors": "n1", "at": 1, "for": 5}, {"pause": "n1", "at": 3}])
         self.refused("by is at most 10 s", fault=[{"delay": "n1", "at": 1, "by": "1min"}])
         self.refused("at is a time such as", fault=[{"kill": "n1", "at": "-1s"}])
         self.refused("clock needs a shift", fault=[{"clock": "n1", "at": 1}])
@@ -120,6 +123,7 @@ class Scenarios(ToolCase):
         self.refused("stream cannot be 'many'", workload={"stream": "many"})
         self.refused("lower its rates", workload={"stream": 10_000}, duration="1h")
         self.refused("leave time to recover", fault=[{"kill": "n1", "at": "9s"}], duration="5s")
+        self.refused('needs clients = "stay"', workload={"core": 1, "clients": "move"}, expect={"full_service_within": 5})
         self.refused("expect has no 'loss'", expect={"loss": 0})
 
     def test_files(self) -> None:

@@ -23,6 +23,7 @@ class Links(unittest.TestCase):
     def setUp(self) -> None:
         self.echo = socket.create_server(("127.0.0.1", 0))
         self.addCleanup(self.echo.close)
+        self.heard: list[bytes] = []  # by the echo
         threading.Thread(target=self.serve, daemon=True).start()
         self.proxies = Proxies(lambda: {os.getpid(): "n1"})
         self.addCleanup(self.proxies.close)
@@ -37,6 +38,7 @@ class Links(unittest.TestCase):
         def answer(peer: socket.socket) -> None:
             with peer:
                 while data := peer.recv(65536):
+                    self.heard.append(data)
                     peer.sendall(data)
 
         try:
@@ -89,6 +91,36 @@ class Links(unittest.TestCase):
         self.heal()
         self.client.settimeout(10)
         self.assertEqual(self.client.recv(10), b"held")
+
+    def assert_held(self, client: socket.socket) -> None:
+        client.sendall(b"held")
+        client.settimeout(0.2)
+        with self.assertRaises(TimeoutError):
+            client.recv(10)
+        client.settimeout(10)
+
+    def test_silence_in_one_direction(self) -> None:
+        self.said(self.client)
+        for kind in ("mute", "deafen"):
+            self.heard.clear()
+            self.fault(kind)
+            self.assert_held(self.client)
+            if kind == "mute":
+                self.assertEqual(self.heard, [])
+            else:
+                wait_until(lambda: self.heard == [b"held"], "the open direction")
+            self.heal()
+            self.assertEqual(self.client.recv(10), b"held")
+
+    def test_a_frozen_machine_neither_answers_nor_refuses(self) -> None:
+        self.said(self.client)
+        self.fault("freeze")
+        clients = [self.client, self.dial()]
+        for client in clients:
+            self.assert_held(client)
+        self.assertEqual(self.heard, [b"hello"])
+        self.heal()
+        self.assertEqual([client.recv(10) for client in clients], [b"held", b"held"])
 
     def test_delay_and_slow(self) -> None:
         self.fault("delay", delay=0.1)

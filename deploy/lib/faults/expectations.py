@@ -23,6 +23,7 @@ class Event:
     ended: float | None = None
     gone: tuple[str, ...] = ()
     detail: str = ""  # what it did, or the servers' answer
+    kind: str = ""  # of a fault
 
 
 @dataclass

@@ -99,12 +99,17 @@ class LocalNodes:
         node = self.cluster.node(fault.nodes[0])
         if fault.kind == "clock":
             return self.clocks[node.name].shift(fault.shift)
+        if node.process and not node.alive() and node.name not in self.down:  # a finding, which this fault must not hide
+            self.unsupervised.append(self.obituary(node))
+            self.start(node)
         if node.process is None or not node.alive():
             if fault.kind != "restart":
                 raise Problem(f"{fault}: {node.name} does not run")
         elif fault.kind == "fail":
             return self.fail(node, fault)
-        elif fault.kind == "pause":
+        elif fault.kind in ("pause", "freeze"):
+            if fault.kind == "freeze":
+                self.proxies.apply(self.pairs(fault), fault)
             node.process.signal(signal.SIGSTOP)
         elif fault.kind == "lame_duck":
             self.down.add(node.name)
@@ -128,7 +133,9 @@ class LocalNodes:
         node = self.cluster.node(fault.nodes[0])
         if fault.kind == "clock":
             return self.clocks[node.name].shift(0)
-        if fault.kind == "pause":
+        if fault.kind in ("pause", "freeze"):
+            if fault.kind == "freeze":
+                self.proxies.apply(self.pairs(fault), None)
             if node.process:
                 node.process.signal(signal.SIGCONT)
             return ""

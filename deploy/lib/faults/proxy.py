@@ -1,4 +1,4 @@
-"""Proxies before the nodes' ports for links, which cut, silence, delay or slow the links between two nodes.
+"""Proxies before the nodes' ports for links, which cut, delay or slow the links between two nodes, or silence one or both directions.
 
 A node advertises its proxy's address, so links that nodes find by gossip lead through it as well. The system tells which
 process has the other end of a connection, and so which node dials: no word of the protocol is read.
@@ -23,6 +23,8 @@ CHUNK = 64 << 10
 CHUNKS_MAX = 64  # under way in one direction of a connection; then its sender has to wait
 CALL_SECONDS = 10
 BURST_SECONDS = 0.05
+DIAL_POLL_SECONDS = 0.05
+TCP_ESTABLISHED = 1
 NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 
 
@@ -30,16 +32,13 @@ NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 class Link:
     """What holds for all connections between two nodes."""
 
-    open: asyncio.Event
+    open: dict[str, asyncio.Event]  # by the receiving node
     cut: bool = False
+    down: bool = False  # new connections are refused; a silent link that is not down leaves them unanswered
     delay: float = 0
     rate: float = 0  # of each direction, for all connections together
     busy_until: dict[str, float] = field(default_factory=dict)  # by the receiving node
     connections: set[asyncio.StreamWriter] = field(default_factory=set)
-
-    @property
-    def down(self) -> bool:
-        return self.cut or not self.open.is_set()
 
 
 class Proxies:
@@ -74,17 +73,20 @@ class Proxies:
         self._call(work())
 
     def apply(self, pairs: list[tuple[str, str]], fault: Fault | None) -> None:
-        """None: the links are as they should be."""
+        """None: the links are as they should be. `mute` and `deafen` apply to the first node of each pair."""
+        kind = fault.kind if fault else ""
+
         async def work() -> None:
             for pair in pairs:
                 link = self._link(frozenset(pair))
-                link.cut = fault is not None and fault.kind == "cut"
+                link.cut, link.down = kind == "cut", kind in ("cut", "silence")
                 link.delay = fault.delay if fault else 0
                 link.rate = fault.rate if fault else 0
-                if fault and fault.kind == "silence":
-                    link.open.clear()
-                else:
-                    link.open.set()
+                for receiver, one_way in zip(pair, ("deafen", "mute"), strict=True):
+                    if kind in ("silence", "freeze", one_way):
+                        link.open[receiver].clear()
+                    else:
+                        link.open[receiver].set()
                 if link.cut:
                     for writer in link.connections:
                         writer.transport.abort()
@@ -105,8 +107,9 @@ class Proxies:
 
     def _link(self, pair: frozenset[str]) -> Link:
         if pair not in self._links:
-            self._links[pair] = Link(asyncio.Event())
-            self._links[pair].open.set()
+            self._links[pair] = Link({node: asyncio.Event() for node in pair})
+            for direction in self._links[pair].open.values():
+                direction.set()
         return self._links[pair]
 
     def _balance(self) -> None:
@@ -150,16 +153,15 @@ class Proxies:
         try:
             dialer = await self._dialer(port, accepted.getsockname()[1])
             link = self._link(frozenset((node, dialer)))
-            await link.open.wait()
-            if link.cut:
+            if not await handshake(link, accepted):
                 return
             far_reader, far_writer = await asyncio.open_connection(HOST, target, limit=CHUNK)
             writers.append(far_writer)
             link.connections.update(writers)
             self._balance()
             async with asyncio.TaskGroup() as pumps:
-                pumps.create_task(pump(link, reader, far_writer, node))
-                pumps.create_task(pump(link, far_reader, writer, dialer))
+                pumps.create_task(pump(link, reader, far_writer, dialer, node))
+                pumps.create_task(pump(link, far_reader, writer, node, dialer))
         except* OSError:
             pass
         finally:
@@ -177,7 +179,16 @@ class Proxies:
         return ""
 
 
-async def pump(link: Link, source: asyncio.StreamReader, sink: asyncio.StreamWriter, receiver: str) -> None:
+async def handshake(link: Link, accepted: socket.socket) -> bool:
+    """Waits until both directions are open, as TCP does. Returns false if the link is cut or the dialer has given up."""
+    while not all(direction.is_set() for direction in link.open.values()):
+        if accepted.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] != TCP_ESTABLISHED:
+            return False
+        await asyncio.sleep(DIAL_POLL_SECONDS)
+    return not link.cut
+
+
+async def pump(link: Link, source: asyncio.StreamReader, sink: asyncio.StreamWriter, sender: str, receiver: str) -> None:
     """Forwards one direction. Delayed bytes keep their order and spacing; the end of the stream is delayed like them."""
     clock = asyncio.get_running_loop().time
     under_way: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(CHUNKS_MAX)
@@ -195,7 +206,7 @@ async def pump(link: Link, source: asyncio.StreamReader, sink: asyncio.StreamWri
         while True:
             due, data = await under_way.get()
             await asyncio.sleep(due - clock())
-            await link.open.wait()
+            await link.open[receiver].wait()
             if not data:
                 raise ConnectionResetError  # ends the other direction too
             if link.rate:
@@ -204,7 +215,11 @@ async def pump(link: Link, source: asyncio.StreamReader, sink: asyncio.StreamWri
                 link.busy_until[receiver] = begins + len(data) / link.rate
                 await asyncio.sleep(link.busy_until[receiver] - clock())
             sink.write(data)
-            await sink.drain()
+            try:
+                await sink.drain()
+            except ConnectionError:
+                await link.open[sender].wait()  # the receiver's reset travels in the other direction
+                raise
 
 
 def owner(dialer: int, port: int, processes: dict[int, str]) -> str | None:

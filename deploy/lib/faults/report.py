@@ -9,6 +9,7 @@ from .expectations import Loss, Outcome, Verdict
 from .jetstream.trial import Tally
 from .run import Result
 from .scenario import Expect, Scenario
+from .service import Outage
 from .text import Problem, count, plain, seconds
 
 PATHS_SHOWN = 6
@@ -31,6 +32,9 @@ def check(scenario: Scenario, result: Result) -> list[str]:
         limit = expect.recovery_within
         failed += [f"recovery_within = {seconds(limit)}: after {o.event.name} it took {recovery(o)}"
                    for o in verdict.outcomes if o.event and (o.recovery > limit or not o.recovered)]
+    if expect.full_service_within is not None:
+        failed += [f"full_service_within = {seconds(expect.full_service_within)}: {outage_text(outage, verdict.began)}"
+                   for outage in result.outages if outage.seconds > expect.full_service_within]
     return failed + check_jetstream(expect, list(result.tallies.values())) + result.failures
 
 
@@ -41,8 +45,9 @@ def check_jetstream(expect: Expect, tallies: list[Tally]) -> list[str]:
               ("failed_requests", expect.failed_requests, sum(t.requests - t.served for t in tallies))]
     failed = [f"{name} = {limit}: there were {seen:,}" for name, limit, seen in counts if limit is not None and seen > limit]
     for t in tallies:
-        if expect.linearizable and t.contradictions:
-            failed.append(f"linearizable: {t.title} has {count(len(t.contradictions), 'contradiction')}, such as: {t.contradictions[0]}")
+        contradictions = [found for found in t.contradictions if not (expect.stale_gets and found in t.stale)]
+        if expect.linearizable and contradictions:
+            failed.append(f"linearizable: {t.title} has {count(len(contradictions), 'contradiction')}, such as: {contradictions[0]}")
         if expect.in_order and t.overtaken:
             failed.append(f"in_order: {t.title} has stored {count(len(t.overtaken), 'message')} out of order, such as: {t.overtaken[0]}")
         if expect.replicas_agree and t.differences:
@@ -60,6 +65,10 @@ def named(path: str) -> str:
 
 def recovery(outcome: Outcome) -> str:
     return seconds(outcome.recovery) if outcome.recovered else "longer than the run"
+
+
+def outage_text(outage: Outage, began: float) -> str:
+    return f"{seconds(outage.seconds)} after {outage.change} at {outage.at - began:.1f} s (last: {named(outage.calls)})"
 
 
 def ranges(loss: Loss) -> str:
@@ -89,6 +98,9 @@ def text(scenario: Scenario, result: Result, failed: list[str]) -> str:
             lines.append(f"\n{what}: {outcome.lost:,} lost, {after}" if verdict.sent else what)
             lines += [f"       {event.detail}"] if event.detail else []
         lines += losses(outcome)
+    if scenario.expect.full_service_within is not None:
+        lines += ["", "clients of healthy nodes had full service" + ("" if result.outages else " throughout")]
+        lines += [f"       {outage_text(outage, verdict.began)}" for outage in result.outages]
     lines += ["", *map(str, result.tallies.values()), ""] if result.tallies else [""]
     lines += [f"FAILED  {failure}" for failure in failed] or ["all expectations hold"]
     return plain("\n".join(lines))
@@ -136,6 +148,8 @@ def to_json(scenario: Scenario, result: Result, failed: list[str]) -> dict[str, 
             "duplicates": verdict.duplicates, "out_of_order": verdict.out_of_order,
             "longest_gap": {"seconds": round(verdict.gap.seconds, 3), "path": verdict.gap.path},
             "faults": [outcome(o) for o in verdict.outcomes[:-1]], "without_fault": outcome(verdict.outcomes[-1]), **stored,
+            "full_service": [{"after": o.change, "at": round(o.at - verdict.began, 3), "seconds": round(o.seconds, 3), "last": o.calls}
+                             for o in result.outages],
             "timeline": asdict(result.timeline)}
 
 

@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from .expectations import Event, Verdict, judge
 from .injector import Nodes
@@ -11,6 +11,7 @@ from .jetstream.trial import Tally
 from .jetstream.trials import Trials
 from .readiness import unreachable
 from .scenario import STEPS, Fault, Scenario
+from .service import Calls, Outage, outages
 from .text import Problem
 from .timeline import Timeline
 from .workload import FLOW_SECONDS, Path, Workload
@@ -22,6 +23,7 @@ class Result:
     failures: list[str]  # other than the scenario's expectations
     tallies: dict[str, Tally]  # by workload
     timeline: Timeline
+    outages: list[Outage] = field(default_factory=list)  # for clients of healthy nodes
 
 
 def run(scenario: Scenario, nodes: Nodes, note: Callable[[str], None]) -> Result:
@@ -57,7 +59,14 @@ def under_load(scenario: Scenario, nodes: Nodes, load: Workload, trials: Trials,
         note("each replica is made to lead, and is read")
     tallies, paths = trials.tally(), load.paths()
     refused = [f"{fault}: {event.detail}" for fault, event in events.items() if fault.kind in STEPS and event.detail and not fault.may_fail]
-    return Result(judge(paths, list(events.values()), began), refused + nodes.deaths(), tallies, timeline_of(paths, trials, began, seconds))
+    happened = list(events.values())
+    return Result(judge(paths, happened, began), refused + nodes.deaths(), tallies, timeline_of(paths, trials, began, seconds),
+                  outages([*map(core_calls, paths), *trials.calls()], happened, trials.placements(), began, began + seconds))
+
+
+def core_calls(path: Path) -> Calls:
+    ends = (path.sender,) if path.kind == "queue" else (path.sender, path.receiver)
+    return Calls(str(path), ends, zip(path.sent, path.arrived, strict=False))
 
 
 def timeline_of(paths: list[Path], trials: Trials, began: float, seconds: float) -> Timeline:
@@ -73,7 +82,7 @@ def timeline_of(paths: list[Path], trials: Trials, began: float, seconds: float)
 
 def play(scenario: Scenario, nodes: Nodes, trials: Trials, began: float, events: dict[Fault, Event], note: Callable[[str], None]) -> None:
     """Each fault at its time, or as soon as the one before is done. The scenario's clock stands still during a request to
-    JetStream, which may have to wait for an election, and while actors restart."""
+    JetStream, which may have to wait for an election, while actors restart, and while a lame duck or a node with disk errors exits."""
     steps = [(f.at, 1, f) for f in scenario.faults]
     steps += [(f.at + f.lasts, 0 if f.lasts else 2, f) for f in scenario.faults if f.lasts is not None]
     zero = began
@@ -81,7 +90,7 @@ def play(scenario: Scenario, nodes: Nodes, trials: Trials, began: float, events:
         begins = phase == 1
         time.sleep(max(0.0, zero + at - time.monotonic()))
         note(f"{time.monotonic() - began:6.1f} s  {fault if begins else f'end of: {fault}'}")
-        event = events.setdefault(fault, Event(str(fault), fault.nodes, time.monotonic()))
+        event = events.setdefault(fault, Event(str(fault), fault.nodes, time.monotonic(), kind=fault.kind))
         if fault.kind in STEPS:
             try:
                 trials.step(fault, nodes.system)
@@ -96,11 +105,13 @@ def play(scenario: Scenario, nodes: Nodes, trials: Trials, began: float, events:
             event.detail = nodes.begin(fault)
             event.gone = fault.nodes if fault.stops_nodes and fault.lasts is None else ()
         else:
+            ending = time.monotonic()
             event.detail = "; ".join(filter(None, (event.detail, nodes.end(fault))))
+            zero += time.monotonic() - ending if fault.kind in ("disk_errors", "lame_duck") else 0
         if not begins or fault.is_instant:
             event.ended = time.monotonic()
             for earlier in events.values():
-                if earlier.gone and fault.layer == "process":  # its nodes run again
+                if earlier.gone and "process" in fault.layers and fault.kind != "disk_errors":  # its nodes run again
                     earlier.gone = tuple(node for node in earlier.gone if node not in fault.nodes)
                     earlier.ended = None if earlier.gone else event.ended
     time.sleep(max(0.0, zero + scenario.seconds - time.monotonic()))

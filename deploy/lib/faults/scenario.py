@@ -14,9 +14,9 @@ from .layout import manual
 from .text import Problem, plain
 from .workload import CHUNK_BYTES, CHUNKS, JETSTREAM_RATE, MESSAGES_MAX, Load
 
-NODE_FAULTS = ("kill", "pause", "lame_duck", "restart")
-LINK_FAULTS = ("cut", "silence", "delay", "slow")
-DRIVE_FAULTS = ("power_cut", "full", "slow_disk")
+NODE_FAULTS = ("kill", "pause", "lame_duck", "restart", "freeze")
+LINK_FAULTS = ("cut", "silence", "mute", "deafen", "delay", "slow")
+DRIVE_FAULTS = ("power_cut", "full", "slow_disk", "hang_disk", "disk_errors")
 FILE_FAULTS = ("flip", "cut_file")
 DISK_FAULTS = (*DRIVE_FAULTS, *FILE_FAULTS, "wipe", "copy_store", "old_store")
 STEPS = ("lead", "scale", "remove_peer", "remove_server")  # requests to JetStream
@@ -24,8 +24,8 @@ KINDS = (*NODE_FAULTS, *LINK_FAULTS, *DISK_FAULTS, *STEPS, "clock", "fail")
 INSTANT = ("restart", "copy_store", "fail", *STEPS)
 REPLICAS_MAX = 5
 # The command that takes a fault back, on nodes of the user's own.
-UNDO = {"kill": "start", "lame_duck": "start", "pause": "resume", **dict.fromkeys(LINK_FAULTS, "heal")}
-COMMANDS = (*NODE_FAULTS, *LINK_FAULTS, "start", "resume", "heal")
+UNDO = {"kill": "start", "lame_duck": "start", "pause": "resume", "freeze": "thaw", **dict.fromkeys(LINK_FAULTS, "heal")}
+COMMANDS = (*NODE_FAULTS, *LINK_FAULTS, "start", "resume", "thaw", "heal")
 FAULTS_MAX = 1000
 FILE_MAX = 4 << 20
 SECONDS_MAX = 4 * 3600
@@ -73,11 +73,13 @@ class Fault:
         return self.kind in (*DISK_FAULTS, "remove_server")
 
     @property
-    def layer(self) -> str:
-        """Faults of different layers may overlap on a node."""
+    def layers(self) -> set[str]:
+        """Faults without a common layer may overlap on a node. A node may exit at errors of its disk."""
         if self.kind in LINK_FAULTS:
-            return "links"
-        return "process" if self.kind in NODE_FAULTS or self.stops_nodes else self.kind
+            return {"links"}
+        if self.kind == "freeze":
+            return {"process", "links"}
+        return {"process" if self.kind in (*NODE_FAULTS, "disk_errors") or self.stops_nodes else self.kind}
 
     def __str__(self) -> str:
         more = {"restart": f" with {self.server}" if self.server else "", "delay": f" by {self.delay * 1000:g} ms",
@@ -112,6 +114,8 @@ class Expect:
     redeliveries: int | None = None
     served_within: float | None = None
     in_order: bool = True
+    full_service_within: float | None = None
+    stale_gets: bool = False
 
 
 @dataclass(frozen=True)
@@ -244,6 +248,8 @@ def read(table: dict[str, Any], jetstream: bool = False) -> Scenario:
     if own and sync_always:
         raise Problem("sync_always is for local nodes; your own have their configuration")
     check_faults(faults, load, nodes, bool(own))
+    if load.clients_move and expect.full_service_within is not None:
+        raise Problem('full_service_within needs clients = "stay": it tells clients apart by their node')
     if (load.stored * load.stored_size + load.objects * CHUNKS * CHUNK_BYTES) * seconds > STORED_MAX:
         raise Problem(f"that load would store more than {STORED_MAX / 1e9:g} GB on a node: lower its rates or stored_size")
     if seconds <= last:
@@ -305,7 +311,8 @@ def read_expect(expect: Reader) -> Expect:
     linearizable, replicas_agree = (expect.take(key, bool, not lost_pubacks) for key in ("linearizable", "replicas_agree"))
     found = Expect(duplicates, out_of_order, lost_without_fault, lost, recovery, lost_pubacks, expect.take("repeated_after_ack", int, 0),
                    linearizable, replicas_agree, expect.take("failed_requests", int), expect.take("redeliveries", int),
-                   expect.span("served_within"), expect.take("in_order", bool, not lost_pubacks))
+                   expect.span("served_within"), expect.take("in_order", bool, not lost_pubacks),
+                   expect.span("full_service_within"), expect.take("stale_gets", bool, False))
     expect.done()
     return found
 
@@ -335,17 +342,17 @@ def read_faults(tables: list[Any], nodes: list[str], clusters: tuple[str, ...]) 
     faults.sort(key=lambda f: f.at)
     for i, a in enumerate(faults):
         for b in faults[i + 1:]:
-            same = a.layer == b.layer and touch(a, b)
+            same = any(touch(a, b, layer) for layer in a.layers & b.layers)
             if same and a.kind != "restart" and (a.lasts is not None and b.at < a.at + a.lasts):
                 raise Problem(f"two faults at a time: {a} at {a.at:g} s lasts until {a.at + a.lasts:g} s, "
                               f"{b} begins at {b.at:g} s")
     return faults
 
 
-def touch(a: Fault, b: Fault) -> bool:
+def touch(a: Fault, b: Fault, layer: str) -> bool:
     """Whether they concern the same node, or the same link. One node stands for all its links."""
     common = set(a.nodes) & set(b.nodes)
-    return bool(common) and (a.layer != "links" or len(common) == min(len(a.nodes), len(b.nodes)))
+    return bool(common) and (layer != "links" or len(common) == min(len(a.nodes), len(b.nodes)))
 
 
 def read_targets(fault: Reader, kind: str, nodes: list[str]) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""The disk below one store: it can lose its power, fill up and be slow. Calls on files outside the store pass unchanged."""
+"""The disk below one store: it can lose its power, fill up, be slow, hang and fail. Calls on files outside the store pass unchanged."""
 
 import contextlib
 import errno
@@ -29,11 +29,14 @@ class Drive:
         syscalls.check_support()
         self.store = store
         self.delay = 0.0  # of each sync
-        self.refused = self.delayed = 0  # calls
+        self.fails = False  # each write and sync, with EIO
+        self.refused = self.delayed = self.blocked = self.errors = 0  # calls
         self.failure = ""  # why a call could not be followed; the faults are then unreliable
         self._capacity: int | None = None
         self._unsynced = Unsynced()
         self._held: deque[tuple[float, Call, int]] = deque()  # syncs: when each is due, and its inode
+        self._hangs = False
+        self._blocked: list[Call] = []  # by a hang; at most one for each thread
         self._lock = threading.Lock()
         self._ours, self._theirs = socket.socketpair()
         self._thread = threading.Thread(target=self._run, name="drive", daemon=True)
@@ -48,6 +51,15 @@ class Drive:
         with self._lock:
             self._capacity = self._used() if full else None
 
+    def set_hanging(self, hangs: bool) -> None:
+        """A hanging disk blocks each write and sync, and carries them out when the hang ends."""
+        with self._lock:
+            self._hangs = hangs
+            blocked, self._blocked = self._blocked, []
+            for call in blocked:
+                self._serve(call)
+        self._theirs.send(b".")  # wakes the thread, which releases the syncs
+
     def sync(self) -> None:
         with self._lock:
             self._unsynced.sync_all()
@@ -56,6 +68,7 @@ class Drive:
         """Call it when the process has ended. Returns the bytes that were discarded."""
         with self._lock:
             self._held.clear()
+            self._blocked.clear()
             return self._unsynced.discard()
 
     def close(self) -> None:
@@ -71,16 +84,20 @@ class Drive:
             while True:
                 for ready, events in poll.poll(self._release_syncs()):
                     if ready == self._ours.fileno():
-                        if not (listeners := socket.recv_fds(self._ours, 1, 1)[1]):
+                        data, listeners, _, _ = socket.recv_fds(self._ours, 1, 1)
+                        if not data:
                             return
-                        poll.register(listeners[0], select.EPOLLIN)
+                        for listener in listeners:
+                            poll.register(listener, select.EPOLLIN)
                     elif events & select.EPOLLHUP:
                         with self._lock:
                             self._held = deque(held for held in self._held if held[1].listener != ready)
+                            self._blocked = [blocked for blocked in self._blocked if blocked.listener != ready]
                         poll.unregister(ready)
                         os.close(ready)
                     elif events & select.EPOLLIN and (call := syscalls.receive(ready)):
-                        self._serve(call)
+                        with self._lock:
+                            self._serve(call)
 
     def _release_syncs(self) -> float | None:
         """Returns the time until the next one is due."""
@@ -94,9 +111,9 @@ class Drive:
         return None
 
     def _serve(self, call: Call) -> None:
+        """The caller holds the lock."""
         try:
-            with self._lock:
-                self._dispatch(call)
+            self._dispatch(call)
         except OSError as e:
             if os.path.exists(f"/proc/{call.thread}/fd/{call.args[0]}") and e.errno not in (errno.ENOENT, errno.ESRCH):
                 self.failure = f"{call.name}: {e}"
@@ -104,12 +121,19 @@ class Drive:
 
     def _dispatch(self, call: Call) -> None:
         path = f"/proc/{call.thread}/fd/{call.args[0]}"
-        if call.name in ("sync", "syncfs"):
-            self._unsynced.sync_all()
-            call.proceed()
-        elif call.name == "statfs":
+        syncs_all = call.name in ("sync", "syncfs")
+        if call.name == "statfs":
             self._on_statfs(call)
-        elif not self.store.has(os.readlink(path)):
+        elif not syncs_all and not self.store.has(os.readlink(path)):
+            call.proceed()
+        elif self._hangs:
+            self.blocked += 1
+            self._blocked.append(call)
+        elif self.fails:
+            self.errors += 1
+            call.finish(errno.EIO)
+        elif syncs_all:
+            self._unsynced.sync_all()
             call.proceed()
         elif call.name in ("fsync", "fdatasync"):
             self._on_sync(call, path)

@@ -79,6 +79,11 @@ class DiskNodes(LocalNodes):
             self.drives[name].set_full(True)
         elif fault.kind == "slow_disk":
             self.drives[name].delayed, self.drives[name].delay = 0, fault.delay
+        elif fault.kind == "hang_disk":
+            self.drives[name].blocked = 0
+            self.drives[name].set_hanging(True)
+        elif fault.kind == "disk_errors":
+            self.drives[name].errors, self.drives[name].fails = 0, True
         elif fault.kind == "wipe":
             self.stores[name].wipe()
         elif fault.kind == "old_store":
@@ -100,14 +105,35 @@ class DiskNodes(LocalNodes):
         if fault.kind == "slow_disk":
             self.drives[name].delay = 0
             return f"{name}: {count(self.drives[name].delayed, 'sync')} delayed"
+        if fault.kind == "hang_disk":
+            self.drives[name].set_hanging(False)
+            return f"{name}: {count(self.drives[name].blocked, 'call')} blocked"
         node = self.cluster.node(name)
+        return self.end_errors(node) if fault.kind == "disk_errors" else self.revive(node)
+
+    def end_errors(self, node: Node) -> str:
+        """Restarts a node that has exited, as its service manager would. Only status 1 after an error is expected."""
+        drive = self.drives[node.name]
+        drive.fails = False
+        detail = f"{node.name}: {count(drive.errors, 'call')} failed"
+        if node.name in self.down or not node.process or not node.process.child:
+            return detail
+        try:
+            status = node.process.child.wait(STOP_SECONDS if drive.errors else 0)  # it may be on its way out
+        except subprocess.TimeoutExpired:
+            return detail
+        if status != 1 or not drive.errors:
+            self.died.append(self.obituary(node))
+        return f"{detail}, it exited with status {status}; {self.revive(node) or 'restarted'}"
+
+    def revive(self, node: Node) -> str:
         try:
             if not node.alive():
                 self.start(node)
         except Problem:
             if node.alive():
                 raise
-            return f"{name} does not start"  # a finding, which `deaths` reports with the log
+            return f"{node.name} does not start"  # a finding, which `deaths` reports with the log
         return ""
 
     def deaths(self) -> list[str]:

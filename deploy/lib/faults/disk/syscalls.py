@@ -27,7 +27,7 @@ _RECEIVE, _SEND, _CONTINUE = 0xC0502100, 0xC0182101, 1
 _NOTIFICATION = struct.Struct("QIIiIQ6q")
 _libc = ctypes.CDLL(None, use_errno=True)
 
-NEEDS = "power cuts, full and slow disks need seccomp notifications: Linux 5.19 or later on x86-64 or ARM64, in a sandbox that allows them"
+NEEDS = "power cuts and full, slow, hanging or failing disks need seccomp notifications: Linux 5.19 or later on x86-64 or ARM64, in a sandbox that allows them"
 
 
 @dataclass(frozen=True)

@@ -61,6 +61,11 @@ def not_linearizable(history: list[Operation]) -> list[str]:
     return [*_wrong_values(history), *_wrong_comparisons(history), *_wrong_order(history)]
 
 
+def outdated(history: list[Operation], seconds: float) -> list[Operation]:
+    """Returns the answered operations on one key that missed a revision which a client had seen `seconds` before they began."""
+    return [op for op, known in _known_before(history, seconds) if op.revision is not None and op.revision < known]
+
+
 def _wrong_values(history: list[Operation]) -> Iterator[str]:
     writes: dict[int, Operation] = {}
     for op in history:
@@ -83,10 +88,14 @@ def _wrong_comparisons(history: list[Operation]) -> Iterator[str]:
             yield f"a compare-and-set on revision {op.expected} has replaced revision {before[op.revision]}"
 
 
-def _wrong_order(history: list[Operation]) -> Iterator[str]:
+def _known_before(history: list[Operation], seconds: float) -> Iterator[tuple[Operation, int]]:
+    """Pairs each operation with the highest revision that any client had seen `seconds` before it began."""
     answers = sorted((op.ended, op.revision) for op in history if op.revision is not None)
     highest = [0, *itertools.accumulate((revision for _, revision in answers), max)]
-    for op in history:
-        known = highest[bisect.bisect_left(answers, (op.began, 0))]
+    return ((op, highest[bisect.bisect_left(answers, (op.began - seconds, 0))]) for op in history)
+
+
+def _wrong_order(history: list[Operation]) -> Iterator[str]:
+    for op, known in _known_before(history, 0):
         if op.revision is not None and op.revision < known + (op.kind == "write"):
             yield f"a {op.kind} got revision {op.revision}, though a client had seen revision {known} before it began"

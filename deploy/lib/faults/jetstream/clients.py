@@ -9,8 +9,9 @@ from collections.abc import Iterator
 
 from raw_client import RawClient, pub
 
+from ..service import Calls
 from ..workload import BEHIND_MAX, MESSAGES_MAX, SETTLE_SECONDS, TICK, Member, Workload
-from . import checkers
+from . import checkers, groups
 from .api import Message
 
 CAUSES_MAX = 10
@@ -118,6 +119,7 @@ class LeaderWatcher(Requester):
         first = list(load.nodes).index(node) % len(streams)
         self.streams = streams[first:] + streams[:first]
         self.sightings: list[tuple[float, str, str]] = []  # when, stream, leader
+        self.placements: list[tuple[float, str, list[str]]] = []  # when, stream, voters
 
     def busy(self) -> bool:
         return False
@@ -126,6 +128,13 @@ class LeaderWatcher(Requester):
         return pub(f"$JS.API.STREAM.INFO.{self.streams[number % len(self.streams)]}", "", reply)
 
     def on_answer(self, number: int, message: Message) -> bool:
-        if leader := (message.answer().get("cluster") or {}).get("leader"):
-            self.sightings.append((time.monotonic(), self.streams[number % len(self.streams)], str(leader)))
-        return True
+        answer, stream = message.answer(), self.streams[number % len(self.streams)]
+        if leader := (answer.get("cluster") or {}).get("leader"):
+            self.sightings.append((time.monotonic(), stream, str(leader)))
+            self.placements.append((time.monotonic(), stream, groups.voters(answer["cluster"])))
+        return "error" not in answer
+
+    def calls(self) -> Iterator[Calls]:
+        step = len(self.streams)
+        for first, stream in enumerate(self.streams):
+            yield Calls(f"stream infos at {self.node}", (self.node,), zip(self.sent[first::step], self.served[first::step], strict=False), stream)

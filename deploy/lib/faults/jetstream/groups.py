@@ -15,6 +15,11 @@ def members(cluster: dict[str, Any]) -> list[str]:
     return sorted({str(name) for name in names if name})
 
 
+def voters(cluster: dict[str, Any]) -> list[str]:
+    """Returns the members that count towards a quorum."""
+    return members({**cluster, "replicas": [replica for replica in cluster.get("replicas") or [] if not replica.get("pending")]})
+
+
 def cluster_of(session: Session, name: str, kind: str = "STREAM") -> dict[str, Any]:
     """As its leader tells; empty on a single server."""
     cluster: dict[str, Any] = session.ask(f"{kind}.INFO.{name}").get("cluster") or {}

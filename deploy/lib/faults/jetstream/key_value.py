@@ -5,15 +5,17 @@ import json
 import random
 import re
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from raw_client import pub
 
+from ..expectations import LATE_SECONDS
+from ..service import Calls
 from ..text import count, seconds
 from ..workload import Workload
 from .api import NO_MESSAGE, WRONG_SEQUENCE, Message, Session, error_code
-from .checkers import Operation, not_linearizable
+from .checkers import Operation, not_linearizable, outdated
 from .clients import Requester
 from .trial import Tally, Trial
 
@@ -35,6 +37,10 @@ def completed(op: Operation, answer: dict[str, Any]) -> Operation:
     if code == WRONG_SEQUENCE and (current := re.search(r"\d+$", str(answer["error"].get("description")))):
         return done._replace(kind="refusal", revision=int(current[0]))
     return op
+
+
+def contradictions(history: list[tuple[str, Operation]]) -> list[str]:
+    return [f"key {key}: {found}" for key in (*KEYS, "audit") for found in not_linearizable([op for its_key, op in history if its_key == key])]
 
 
 class KeyClient(Requester):
@@ -97,11 +103,26 @@ class KeyValueTrial(Trial):
         op = Operation("write", time.monotonic())
         self.history.append(("audit", completed(op, session.request_all(subject(self.name, "audit"), [b""])[0])))
 
+    def clients_history(self) -> list[tuple[str, Operation]]:
+        return [entry for client in self.clients for entry in client.history]
+
+    def calls(self) -> Iterator[Calls]:
+        yield from super().calls()
+        history = self.clients_history()
+        old = {(key, op) for key in KEYS for op in outdated([op for its_key, op in history if its_key == key], LATE_SECONDS)}
+        for client in self.clients:
+            yield Calls(f"old values at {client.node}", (client.node,), [(op.began, 0.0) for key, op in client.history if (key, op) in old],
+                        self.name, are_stale=True)
+
     def judge(self, tally: Tally, gone: bool) -> None:
-        history = self.history + [entry for client in self.clients for entry in client.history]
-        tally.contradictions = [f"key {key}: {found}" for key in (*KEYS, "audit")
-                                for found in not_linearizable([op for its_key, op in history if its_key == key])]
+        history = self.clients_history()
+        tally.contradictions = contradictions(self.history + history)
+        if self.load.direct_gets:  # a read that began at time 0 may return any earlier revision
+            relaxed = [(key, op._replace(began=0) if op.kind == "read" else op) for key, op in history]
+            tally.stale = set(tally.contradictions) - set(contradictions(self.history + relaxed))
         if gone:
             tally.unread.append("its stream is gone")
         verdict = count(len(tally.contradictions), "contradiction") if tally.contradictions else "linearizable"
+        if tally.stale and tally.stale.issuperset(tally.contradictions):
+            verdict = count(len(tally.contradictions), "stale get")
         tally.summary = f"{count(tally.requests, 'operation')}, {tally.served:,} served, {verdict}; longest time without one {seconds(tally.gap)}"

@@ -4,11 +4,12 @@ import contextlib
 import itertools
 import secrets
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from ..service import Calls
 from ..text import count, seconds
 from ..workload import Member, Workload
 from . import groups
@@ -42,6 +43,7 @@ class Tally:
     redeliveries: int = 0
     contradictions: list[str] = field(default_factory=list)
     overtaken: list[str] = field(default_factory=list)
+    stale: set[str] = field(default_factory=set)  # those of the contradictions that are old values from direct gets
 
     def pubacks(self, noun: str, where: str) -> str:
         return (f"{count(self.requests, noun)}, {count(self.served, 'PubAck')}, {len(self.lost):,} of them lost"
@@ -74,6 +76,11 @@ class Trial:
 
     def members(self) -> list[Member]:
         return list(self.clients)
+
+    def calls(self) -> Iterator[Calls]:
+        """Yields all that the clients have asked for. Call it when they have ended."""
+        for client in self.clients:
+            yield Calls(f"{self.title} at {client.node}", (client.node,), zip(client.sent, client.served, strict=False), self.name)
 
     def create(self, session: Session, replicas: int) -> None:
         session.ask(f"STREAM.CREATE.{self.name}",

@@ -9,6 +9,7 @@ from waiting import Timeout, wait_until
 from ..address import FAILURES, Address, connect
 from ..layout import command
 from ..scenario import Fault
+from ..service import Calls, Placement
 from ..text import Problem, note
 from ..workload import FLOW_SECONDS, Load, Workload
 from . import groups
@@ -110,6 +111,17 @@ class Trials:
     def tally(self) -> dict[str, Tally]:
         down = set(self.servers.values()) - set(server_names(self.workload.nodes).values()) if self.running else set()
         return {trial.key: trial.tally(self.api, down) for trial in self.running}
+
+    def calls(self) -> list[Calls]:
+        return [*(calls for trial in self.running for calls in trial.calls()), *(calls for watcher in self.watchers for calls in watcher.calls())]
+
+    def placements(self) -> dict[str, list[Placement]]:
+        """Returns the voters of each stream over time, as its leaders named them. Without a sighting, all nodes count."""
+        nodes = {server: node for node, server in self.servers.items()}
+        found = {trial.name: [Placement(0, frozenset(self.workload.nodes))] for trial in self.running}
+        for at, stream, voters in sorted(seen for watcher in self.watchers for seen in watcher.placements):
+            found[stream].append(Placement(at, frozenset(nodes.get(server, server) for server in voters)))
+        return found
 
     def delete(self, trial: Trial, deadline: float) -> None:
         self.api.retry(lambda session: session.ask(f"STREAM.DELETE.{trial.name}", accept=(NO_STREAM,)), deadline)

@@ -2,11 +2,13 @@
 
 import json
 import time
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from raw_client import RawClient, pub
 
+from ..service import Calls
 from ..workload import MESSAGES_MAX, SETTLE_SECONDS, Member, Workload
 from . import checkers, groups
 from .api import Message, Session, Unavailable
@@ -34,6 +36,8 @@ class Worker(Member):
         self.deliveries: list[Delivery] = []
         self.confirmations: list[tuple[str, float]] = []
         self.pulls: dict[int, float] = {}  # when each was sent, by its sid
+        self.ack_times: list[list[float]] = []  # for each delivery: when it came, and when its ack was confirmed or 0
+        self.pull_times: dict[int, list[float]] = {}  # by sid: when the pull expires, and when it was ended or 0
         self.sid = ACKS_SID
         self.wanted = 0  # by the last pull
         self.unconfirmed = 0
@@ -55,6 +59,8 @@ class Worker(Member):
     def pull(self, client: RawClient) -> None:
         self.pulls[self.sid + 1] = time.monotonic()
         self.sid += 1
+        if len(self.pull_times) < MESSAGES_MAX:
+            self.pull_times[self.sid] = [time.monotonic() + PULL_SECONDS, 0.0]
         self.wanted, self.unconfirmed = BATCH, 0
         if self.pulls.pop(self.sid - PULLS_KEPT, None):
             client.send(f"UNSUB {self.sid - PULLS_KEPT}\r\n")
@@ -72,12 +78,16 @@ class Worker(Member):
             self.unconfirmed -= 1
             if not message.status and not message.body and message.number < len(self.deliveries):
                 self.confirmations.append((self.deliveries[message.number].job, time.monotonic()))
+                self.ack_times[message.number][1] = time.monotonic()
             return
         if message.sid == self.sid:
             self.wanted = 0 if message.status else self.wanted - 1
+            if not self.wanted and message.status != "503" and self.sid in self.pull_times:
+                self.pull_times[self.sid][1] = time.monotonic()
         if len(tokens := message.reply.split(".")) >= 9 and len(self.deliveries) < MESSAGES_MAX:
             job = message.body.partition(b" ")[0].decode(errors="replace")
             self.deliveries.append(Delivery(job, self.pulls.get(message.sid, 0.0), int(tokens[4 if len(tokens) == 9 else 6])))
+            self.ack_times.append([time.monotonic(), 0.0])
             self.unconfirmed += 1
             client.send(pub(message.reply, "+ACK", f"{self.inbox}.ack.{len(self.deliveries) - 1}"))
 
@@ -97,6 +107,27 @@ class WorkQueueTrial(Trial):
 
     def config(self) -> dict[str, Any]:
         return {"subjects": [f"{self.load.prefix}.w.*"], "retention": "workqueue"}
+
+    def calls(self) -> Iterator[Calls]:
+        """Adds pulls, acks, and each job's time from its PubAck to its first delivery. A job that a sick node's worker
+        has pulled waits for `ack_wait`, so it counts as a call of that node too."""
+        yield from super().calls()
+        first: dict[str, float] = {}
+        takers: dict[str, str] = {}  # by job: the node that its first attempt went to
+        for worker in self.workers:
+            for delivery, (at, _) in zip(worker.deliveries, worker.ack_times, strict=False):
+                first[delivery.job] = min(at, first.get(delivery.job, at))
+                if delivery.attempt == 1:
+                    takers[delivery.job] = worker.node
+            yield Calls(f"pulls at {worker.node}", (worker.node,), list(worker.pull_times.values()), self.name)
+            yield Calls(f"acks at {worker.node}", (worker.node,), worker.ack_times, self.name)
+        jobs: dict[tuple[str, str], list[tuple[float, float]]] = defaultdict(list)  # by the nodes of publisher and worker
+        for client in self.clients:
+            for number, _ in client.acknowledged():
+                job = client.label(number)
+                jobs[client.node, takers.get(job, client.node)].append((client.served[number], first.get(job, 0.0)))
+        for nodes, times in jobs.items():
+            yield Calls(f"deliveries of jobs from {nodes[0]}", nodes, times, self.name)
 
     def consumer_config(self) -> dict[str, Any]:
         return {"durable_name": CONSUMER, "ack_policy": "explicit", "ack_wait": ACK_WAIT_SECONDS * 10**9}
