@@ -93,6 +93,11 @@ public:
   /// Committed, and no power cut takes it from all logs.
   log_index lasting() const { return core_.log().lasting(); }
   const membership& members() const { return core_.log().members(); }
+  /// Returns whether the member is sound, has no learners, and knows that its voters are committed.
+  bool has_settled_members() const {
+    return !is_in_doubt() && members().learners.empty()
+           && core_.log().history().has_same_voters_since(committed());
+  }
   bool is_in_doubt() const { return core_.log().is_in_doubt(); }
   /// The entry that ended the last doubt.
   log_index sound_since() const { return core_.log().checkpoint().sound_since; }

@@ -18,6 +18,11 @@ public:
   /// At most the checkpoint's index, unless a change follows that.
   log_index newest_since() const { return changes_.back().since; }
   const membership& at(log_index index) const { return std::prev(first_after(index))->members; }
+  /// Returns whether all changes behind `index` keep the voters.
+  bool has_same_voters_since(log_index index) const {
+    return std::all_of(std::prev(first_after(index)), changes_.end(),
+                       [this](const change& one) { return one.members.voters == newest().voters; });
+  }
 
   void add(log_index since, membership members) { changes_.push_back({since, std::move(members)}); }
   void cut_after(log_index index) { changes_.erase(first_after(index), changes_.end()); }

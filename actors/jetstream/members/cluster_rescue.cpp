@@ -20,17 +20,16 @@ constexpr int most_looks = 8;
 } // namespace
 
 call_reply cluster_rescue::own_standings() const {
-  call_reply out;
-  if (meta_)
-    out.standings.push_back({value(raft::meta_group), standing_of(meta_->member(), context_.port)});
+  std::vector<group_standing> out;
+  if (meta_) out.push_back({value(raft::meta_group), standing_of(meta_->member(), context_.port)});
   const std::lock_guard lock(local_.mutex);
   for (const auto& [account, of] : local_.accounts)
     for (const auto& [name, stream] : of.streams)
       // A replica that waits for a later release may be the longest, so it prevents a rescue.
       if ((stream.actor || stream.is_unsupported) && stream.meta.group != 0)
-        out.standings.push_back({stream.meta.group, stream.actor ? stream.standing->read()
-                                                                 : stranded_board::standing{}});
-  return out;
+        out.push_back({stream.meta.group,
+                       stream.actor ? stream.standing->read() : stranded_board::standing{}});
+  return standings_reply(std::move(out));
 }
 
 // The two ways in.
@@ -99,6 +98,7 @@ void cluster_rescue::after(nanos pause, step next) {
 }
 
 void cluster_rescue::advance() {
+  if (!done_) survivors_.advance();
   if (context_.now() < next_due()) return;
   const step next = std::exchange(next_, nullptr);
   if (meta_) next();

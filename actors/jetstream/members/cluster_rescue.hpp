@@ -10,6 +10,7 @@
 #include "actors/jetstream/manager/stream_catalog.hpp"
 #include "actors/jetstream/members/operator_order.hpp"
 #include "actors/jetstream/members/rescue_core.hpp"
+#include "actors/jetstream/members/survivor_watch.hpp"
 #include "actors/jetstream/meta/api_router.hpp"
 
 namespace troupe::jetstream {
@@ -18,7 +19,8 @@ class cluster_rescue {
 public:
   cluster_rescue(const meta_context& context, std::optional<meta_replica>& meta, call_port& calls,
                  const api_front& front, const stream_catalog& local)
-      : context_(context), meta_(meta), calls_(calls), front_(front), local_(local) {}
+      : context_(context), meta_(meta), calls_(calls), front_(front), local_(local),
+        survivors_(context, meta, calls) {}
 
   /// META.RESCUE.
   void serve(const routed_ptr& r);
@@ -50,6 +52,7 @@ private:
   call_port& calls_;
   const api_front& front_;
   const stream_catalog& local_;
+  survivor_watch survivors_; // pauses during an operator's rescue
 
   // Of the rescue under way.
   std::function<void(result<std::string>)> done_;

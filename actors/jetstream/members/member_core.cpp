@@ -90,6 +90,13 @@ std::vector<stream_assignment> member_core::rescue(const rescue_call& call) {
     done.emplace_back(*stream).config.clear();
     propose_mended(std::move(*stream));
   }
+  for (const stream_pair& one : call.pairs) {
+    std::optional<stream_assignment> stream = entry_at(one.stream);
+    if (!stream) continue;
+    keep_pair(*stream, one.survivor, one.absent);
+    forget_departed(*stream);
+    propose_mended(std::move(*stream));
+  }
   return done;
 }
 

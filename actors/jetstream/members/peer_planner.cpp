@@ -173,8 +173,18 @@ bool peer_planner::needs_mending(const stream_assignment& stream,
             });
 }
 
+bool peer_planner::awaits_survivor(const stream_assignment& stream) const {
+  const std::vector<raft::node_id>& wanted = stream.moves.change.wanted;
+  return wanted.size() == 1 && stream.peers.size() == 2
+         && catalog_.role_of(wanted.front()) == node_role::member
+         && std::ranges::all_of(
+             stream.peers,
+             [&](raft::node_id node) { return view_.is_up(node) == (node == wanted.front()); })
+         && has_node(stream.peers, wanted.front());
+}
+
 bool peer_planner::mend(stream_assignment& stream, stream_config config) {
-  if (!needs_mending(stream, config)) return false;
+  if (!needs_mending(stream, config) || awaits_survivor(stream)) return false;
   placement_request request = request_for(stream, config);
   request.adds_only_up = true;
   // Only the servers that depart may be dropped for want of a successor.

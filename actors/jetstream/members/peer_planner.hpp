@@ -50,6 +50,9 @@ private:
   /// Visits all streams, at most once for a view.
   bytes_by_node& needs();
   std::vector<raft::node_id> too_small_for(std::uint64_t bytes, storage_type kind);
+  /// Returns whether the stream is to go on from one of its two peers, while the other is down. A
+  /// third peer would delay that: see `survivor_core.hpp`.
+  bool awaits_survivor(const stream_assignment& stream) const;
   const stream_config& config_of(const stream_assignment& stream) const;
   bool wish(stream_assignment& stream, const stream_config& config,
             std::vector<raft::node_id> wanted, change_kind kind);

@@ -41,6 +41,12 @@ void confirm_leaving(stream_assignment& stream, raft::node_id node) {
   admit_wanted(stream);
 }
 
+void keep_pair(stream_assignment& stream, raft::node_id survivor, raft::node_id absent) {
+  for (const raft::node_id node : std::exchange(stream.peers, {}))
+    (node == survivor || node == absent ? stream.peers : stream.moves.leaving).push_back(node);
+  stream.moves.change.wanted = {survivor};
+}
+
 void rescue_on(stream_assignment& stream, raft::node_id survivor) {
   stream.peers = {survivor};
   stream.moves.change = {};

@@ -19,6 +19,9 @@ void wish_peers(stream_assignment& stream, std::vector<raft::node_id> wanted, ch
 void settle_peers(stream_assignment& stream);
 /// The node has deleted its replica, and may get a new one.
 void confirm_leaving(stream_assignment& stream, raft::node_id node);
+/// Orders all other peers to delete their replicas, and wants only `survivor`. The stream has to be
+/// changing.
+void keep_pair(stream_assignment& stream, raft::node_id survivor, raft::node_id absent);
 /// The stream goes on from this node's replica alone. No other one is deleted.
 void rescue_on(stream_assignment& stream, raft::node_id survivor);
 

@@ -41,6 +41,15 @@ void fields(auto& /*io*/, standings_call& /*x*/) {}
 void fields(auto& io, group_standing& x) {
   io(x.group, x.standing.is_stranded, x.standing.is_whole, x.standing.last);
 }
+struct group_voters {
+  std::uint64_t group = 0;
+  std::vector<raft::node_id> voters;
+};
+struct stranded_groups {
+  std::vector<group_voters> all;
+};
+void fields(auto& io, group_voters& x) { io(x.group, x.voters); }
+void fields(auto& io, stranded_groups& x) { io(x.all); }
 void fields(auto& io, seize_call& x) { io(x.survivors); }
 void fields(auto& io, dismissal_call& x) { io(x.as_of, x.is_final); }
 void fields(auto& io, call_reply& x) {
@@ -63,6 +72,30 @@ std::optional<call_message> decode_call(std::string_view bytes) {
       && change->what != stream_restore && !changes_members(change->what))
     return std::nullopt;
   return message;
+}
+
+call_reply standings_reply(std::vector<group_standing> all) {
+  stranded_groups stranded;
+  for (const auto& [group, one] : all)
+    if (one.is_stranded && !one.settled_voters.empty())
+      stranded.all.push_back({group, one.settled_voters});
+  call_reply out;
+  out.response = encode_fields(stranded);
+  out.standings = std::move(all);
+  return out;
+}
+
+std::map<std::uint64_t, stranded_board::standing> standings_in(const call_reply& reply) {
+  std::map<std::uint64_t, stranded_board::standing> out;
+  for (const group_standing& one : reply.standings)
+    out[one.group] = one.standing;
+  const auto stranded = decode_fields<stranded_groups>(reply.response);
+  if (!stranded) return out;
+  for (const group_voters& one : stranded->all) {
+    const auto found = out.find(one.group);
+    if (found != out.end()) found->second.settled_voters = one.voters;
+  }
+  return out;
 }
 
 } // namespace troupe::jetstream

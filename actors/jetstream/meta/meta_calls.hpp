@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -81,8 +82,15 @@ struct stream_rescue {
   raft::node_id survivor{};
 };
 
+struct stream_pair {
+  stream_version stream;
+  raft::node_id survivor{}, absent{};
+};
+
 struct rescue_call {
   std::vector<stream_rescue> streams;
+  /// Streams that are to keep only these two peers. Not encoded: the meta leader calls itself.
+  std::vector<stream_pair> pairs{};
 };
 
 /// Raises the domain's protocol level as far as all members speak it.
@@ -173,5 +181,11 @@ struct call_message {
 
 std::string encode_call(const call_message& message, level_number level);
 std::optional<call_message> decode_call(std::string_view bytes);
+
+/// Makes the reply to a `standings_call`. The voters of stranded replicas travel in its `response`,
+/// which releases up to 0.2.0 neither write nor read there.
+call_reply standings_reply(std::vector<group_standing> all);
+/// Returns the standings of such a reply, by group.
+std::map<std::uint64_t, stranded_board::standing> standings_in(const call_reply& reply);
 
 } // namespace troupe::jetstream

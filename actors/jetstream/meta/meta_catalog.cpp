@@ -65,9 +65,26 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
     if (before && stream.assigned != assigned_long_ago) stream.assigned = before->assigned;
     else if (stream.assigned == raft::log_index{}) stream.assigned = at;
     stream.version = at + version_base(domain_.rescues);
+    stream.steady = before ? steady_peers(*before, stream) : std::vector<raft::node_id>{};
     return put(std::move(stream));
   }
   return {};
+}
+
+// A leader with a stale catalog may follow any wish since the group has last settled.
+std::vector<raft::node_id> meta_catalog::steady_peers(const stream_assignment& before,
+                                                      const stream_assignment& next) const {
+  std::vector<raft::node_id> out = next.moves.change.wanted;
+  if (!before.is_changing() || before.group() != next.group()) return out;
+  // A removed node is forgotten with its replica, which such a leader could still promote.
+  const auto is_forgotten = [&](raft::node_id node) {
+    return is_gone(node) && !has_node(next.peers, node) && !has_node(next.moves.leaving, node);
+  };
+  if (std::ranges::any_of(before.peers, is_forgotten)
+      || std::ranges::any_of(before.moves.leaving, is_forgotten))
+    return {};
+  std::erase_if(out, [&](raft::node_id node) { return !has_node(before.steady, node); });
+  return out;
 }
 
 result<void> meta_catalog::check(const catalog_command& command) const {

@@ -89,6 +89,9 @@ struct stream_assignment {
   stream_moves moves{};
   /// Why this release cannot read `config`; the registry then has its outline. `apply` sets it.
   std::string unsupported{};
+  /// The peers that no leader can demote or outvote by an outdated wish of the present change.
+  /// `apply` sets it. It is not stored, so a catalog that is loaded during a change knows none.
+  std::vector<raft::node_id> steady{};
 
   bool is_changing() const { return !moves.change.wanted.empty(); }
   /// The node is barred, and has deleted its replica.
@@ -217,6 +220,8 @@ public:
 
 private:
   result<void> put(stream_assignment stream);
+  std::vector<raft::node_id> steady_peers(const stream_assignment& before,
+                                          const stream_assignment& next) const;
   void remove(const stream_removal& which);
   result<void> set_domain(const domain_state& next);
   /// False: no node is left to confirm it.

@@ -83,7 +83,7 @@ void meta_core::on_view(domain_view view) {
     warnings_.push_back(
         "The renamed server " + go_quote(former->name) + " has a new store. Its former peer id "
         + raft::to_text(former->id)
-        + " is removed; streams with one or two replicas there need `troupe cluster rescue`");
+        + " is removed; streams with one replica there need `troupe cluster rescue`");
 }
 
 void meta_core::set_level(level_number level) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "actors/observe/logger.hpp"
+
 namespace troupe::jetstream {
 
 std::string name_list(std::span<const raft::node_id> nodes, const cluster_tools& tools) {
@@ -32,7 +34,13 @@ stranded_board::standing standing_of(const raft::group_member& member, const raf
   const bool are_all_up = !all.voters.empty() && std::ranges::all_of(all.voters, is_up)
                           && std::ranges::all_of(all.learners, is_up)
                           && std::ranges::all_of(holders, is_up);
-  return {member.leader() == raft::node_id{} && !are_all_up, !member.is_receiving(), member.last()};
+  return {member.leader() == raft::node_id{} && !are_all_up, !member.is_receiving(), member.last(),
+          member.has_settled_members() ? all.voters : std::vector<raft::node_id>{}};
+}
+
+void report_possible_loss(const std::string& account, const std::string& stream,
+                          const std::string& how) {
+  log::warn("Stream '{} > {}' {}. Confirmed messages may be lost", account, stream, how);
 }
 
 } // namespace troupe::jetstream

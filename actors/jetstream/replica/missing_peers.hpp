@@ -18,5 +18,8 @@ std::string missing_text(std::span<const raft::node_id> nodes, const raft::raft_
 /// A member is stranded if it has no leader while another member, or one of `holders`, is down.
 stranded_board::standing standing_of(const raft::group_member& member, const raft::raft_port& port,
                                      std::span<const raft::node_id> holders = {});
+/// Tells the operator that the stream may have lost confirmed messages. `how` follows its name.
+void report_possible_loss(const std::string& account, const std::string& stream,
+                          const std::string& how);
 
 } // namespace troupe::jetstream

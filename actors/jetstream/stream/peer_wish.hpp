@@ -28,6 +28,7 @@ public:
     bool is_stranded = false;
     bool is_whole = false; // its files have no hole, and await no transfer
     raft::log_position last;
+    std::vector<raft::node_id> settled_voters{}; // empty unless `group_member::has_settled_members`
     bool operator==(const standing&) const = default;
   };
 
