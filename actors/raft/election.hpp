@@ -35,6 +35,9 @@ public:
 
   /// Call it after the term of a real request has been adopted.
   vote_answer on_request(node_id from, const raft_message& message, bool has_leader, core_time now);
+  /// Returns whether this member's vote counts as sound in spite of its doubt, because the
+  /// candidate's log has every committed entry that the member may have acked and forgotten.
+  bool vouches_for(node_id candidate, const raft_message& request) const;
   void on_answer(node_id from, const raft_message& message, core_time now);
   /// The member has just started, so it has missed the request.
   void on_hello(node_id from);

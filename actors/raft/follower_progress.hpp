@@ -39,6 +39,10 @@ public:
   /// It is an active voter that waits for no transfer. It may not have answered yet.
   bool may_lead(const member_context& context) const;
   bool needs_doubt_entry() const { return is_in_doubt_ && doubt_ends_at_ == log_index{}; }
+  /// Returns whether it is in doubt, and has not acked the entry that is to end that.
+  bool lacks_doubt_entry() const {
+    return needs_doubt_entry() || (is_in_doubt_ && acked_ < doubt_ends_at_);
+  }
   /// It has confirmed that it expects no beats.
   bool is_resting() const { return is_resting_; }
   bool is_deferred() const { return deferred_until_ != never; }

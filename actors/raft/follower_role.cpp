@@ -29,6 +29,7 @@ void follower_role::end_patience(core_time now) {
 // Entries without a notice for this incarnation could change the members behind the told ones.
 bool follower_role::take_notice(const std::optional<doubt_notice>& notice) {
   if (!notice || notice->of != context_.start) return false;
+  context_.votes_without_notice = 0;
   if (doubt_ends_at_ == log_index{}) doubt_ends_at_ = notice->ends_at;
   if (notice->members_since >= members_since_) {
     members_since_ = notice->members_since;
@@ -104,8 +105,10 @@ void follower_role::on_install() {
 void follower_role::flush(bool may_ack) {
   member_log& log = context_.log;
   const bool is_receiving = log.checkpoint().is_receiving;
+  // The commit shows that no forgotten vote has elected a later leader. So does a recalled term.
+  const log_index proven = context_.recalled ? log.durable() : log.writable();
   if (log.is_in_doubt() && !is_receiving && doubt_ends_at_ != log_index{}
-      && doubt_ends_at_ <= std::min(matched_, log.writable())) {
+      && doubt_ends_at_ <= std::min(matched_, proven)) {
     log.end_doubt(doubt_ends_at_);
     owes_answer_ = true;
   }

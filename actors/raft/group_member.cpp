@@ -9,6 +9,7 @@
 #include "actors/raft/cpu_shortage.hpp"
 #include "actors/raft/store_lineage.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/raft/names.hpp"
 
 namespace troupe::raft {
@@ -22,7 +23,13 @@ core_setup core_setup_of(member_setup& setup, std::function<void()> wake) {
   core.self = setup.port->self();
   core.start = incarnation{random_seed() | 1};
   core.has_log = setup.log != nullptr;
-  if (core.has_log) core.stored = std::move(setup.stored);
+  core.keeps_votes = !core.has_log && setup.vote_log != nullptr && setup.lineage != nullptr;
+  core.stored = std::move(setup.stored);
+  // A run in between may have been one of a release that keeps no votes.
+  if (auto& record = core.stored.checkpoint;
+      core.keeps_votes && record
+      && !setup.lineage->is_latest_run(decode_fields<std::uint64_t>(record->state).value_or(0)))
+    record->is_in_doubt = true;
   core.first.members = std::move(setup.first_members);
   core.first.is_in_doubt = !setup.is_sound;
   core.preferred_leader = setup.preferred_leader;
@@ -61,9 +68,9 @@ struct group_member::return_path {
 
 group_member::group_member(member_setup setup, member_calls calls)
     : group_(setup.group), lane_(setup.lane), label_(std::move(setup.label)), port_(*setup.port),
-      log_(setup.log), lineage_(setup.lineage), wake_(std::move(calls.wake)),
-      return_path_(std::make_shared<return_path>(
-          return_path{std::move(calls.send), std::move(setup.owner)})),
+      log_(setup.log), vote_log_(setup.vote_log), lineage_(setup.lineage),
+      wake_(std::move(calls.wake)), return_path_(std::make_shared<return_path>(return_path{
+                                        std::move(calls.send), std::move(setup.owner)})),
       core_(
           core_setup_of(setup, [path = return_path_] { path->send(log_result::budget_changed{}); }),
           now()),
@@ -120,7 +127,10 @@ void group_member::write(storage::log_write what) {
   auto done = [path = return_path_](const result<void>& how) {
     path->send(log_result::written{how});
   };
-  log_->write(std::move(what), std::move(done), std::move(synced));
+  // Release 0.1.0 counts no runs, and can open a store only at the first level.
+  if (!has_log() && what.checkpoint && level() > first_level)
+    what.checkpoint->state = encode_fields(lineage_->run());
+  (has_log() ? log_ : vote_log_)->write(std::move(what), std::move(done), std::move(synced));
 }
 
 void group_member::read(const read_order& order) {
@@ -172,9 +182,9 @@ bool group_member::on_message(node_id from, std::string_view body) {
 
 void group_member::check_lineage() {
   if (is_settled_ || lineage_ == nullptr) return;
-  is_settled_ = is_current() || (is_in_doubt() && has_kept_promises());
+  is_settled_ = is_current() || (core_.doubts_everything() && has_kept_promises());
   if (is_settled_) lineage_->settle(group_);
-  else if (!is_in_doubt() && lineage_->must_doubt(group_))
+  else if (!core_.doubts_everything() && lineage_->must_doubt(group_))
     core_.begin_doubt(incarnation{random_seed() | 1});
 }
 

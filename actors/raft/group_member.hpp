@@ -30,7 +30,8 @@ struct member_setup {
   std::string label; // for the server's log
   job_owner owner;   // of its reads
   raft_port* port = nullptr;
-  log_writer* log = nullptr; // nullptr: entries are kept in memory only, up to a bound
+  log_writer* log = nullptr;      // nullptr: entries are kept in memory only, up to a bound
+  log_writer* vote_log = nullptr; // without `log`: keeps only the vote, and needs `lineage`
   storage::stored_group stored;
   store_lineage* lineage = nullptr; // may be null
   // These two count only if the log has no checkpoint of the group.
@@ -253,6 +254,7 @@ private:
   const std::string label_;
   raft_port& port_;
   log_writer* const log_;
+  log_writer* const vote_log_;
   store_lineage* const lineage_;
   const std::function<void()> wake_;
   const std::shared_ptr<return_path> return_path_;

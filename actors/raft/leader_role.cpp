@@ -84,11 +84,14 @@ void leader_role::track_members() {
   });
 }
 
-bool leader_role::is_active_quorum(const std::vector<node_id>& voters) const {
+bool leader_role::is_active_quorum(const std::vector<node_id>& voters,
+                                   bool counts_catching_up) const {
   return 0 != reached_by_quorum(voters, [&](node_id node) {
            const follower_progress* follower = find(node);
            if (follower == nullptr) return voter_standing{1, !context_.log.is_in_doubt()};
-           return voter_standing{follower->is_active(context_) ? 1U : 0U, follower->is_sound()};
+           return voter_standing{follower->is_active(context_) ? 1U : 0U,
+                                 follower->is_sound()
+                                     || (counts_catching_up && follower->lacks_doubt_entry())};
          });
 }
 
@@ -257,7 +260,7 @@ bool leader_role::demote_voter(membership& members) const {
     if (voter == context_.self || is_wanted(voter)) continue;
     std::vector<node_id> rest = members.voters;
     std::erase(rest, voter);
-    if (!is_active_quorum(rest)) continue;
+    if (!is_active_quorum(rest, false)) continue;
     members.voters = std::move(rest);
     members.learners.insert(std::ranges::upper_bound(members.learners, voter), voter);
     return true;

@@ -23,8 +23,11 @@ public:
   bool is_handing_over() const { return successor_ != node_id{}; }
   /// The member that it has told to campaign, if any, until a further entry makes that hopeless.
   node_id called() const { return called_at_ == context_.log.last().index ? called_ : node_id{}; }
-  /// The voters that are active are a quorum.
-  bool has_quorum() const { return is_active_quorum(context_.log.members().voters); }
+  /// Returns whether the active voters are a quorum. Where members keep their votes, a follower may
+  /// end its doubt without a commit, so it counts until it has caught up.
+  bool has_quorum() const {
+    return is_active_quorum(context_.log.members().voters, context_.keeps_votes);
+  }
   std::uint64_t confirmed_round() const;
   /// All followers that are up have acked it.
   log_index held_by_all() const;
@@ -63,7 +66,7 @@ private:
   bool has_wanted_members() const;
   template <class Standing>
   std::uint64_t reached(const Standing& of) const;
-  bool is_active_quorum(const std::vector<node_id>& voters) const;
+  bool is_active_quorum(const std::vector<node_id>& voters, bool counts_catching_up) const;
   log_position append(entry_kind kind, std::string body);
   void append_members(const membership& members);
   void track_members();

@@ -50,6 +50,12 @@ public:
   /// shows its age, in case it crashes before.
   void fill(beat& own, std::uint64_t frames) const;
 
+  std::uint64_t run() const { return record_.runs.back().run; }
+  /// Returns whether no other run lies between that one and the present one, which counts too.
+  bool is_latest_run(std::uint64_t number) const {
+    const std::vector<store_mark>& runs = record_.runs;
+    return number != 0 && (number == run() || (runs.size() > 1 && number == runs.end()[-2].run));
+  }
   bool is_old() const { return is_old_; }
   bool is_unsettled(group_id group) const { return unsettled_.contains(group); }
   bool must_doubt(group_id group) const { return is_old_ && is_unsettled(group); }

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -26,8 +27,9 @@ inline constexpr core_time min_commit_notice_delay = std::chrono::milliseconds{8
 struct core_setup {
   group_id group{};
   node_id self{};
-  incarnation start{}; // random, and new for each core
-  bool has_log = true; // false: it orders no writes and no reads
+  incarnation start{};      // random, and new for each core
+  bool has_log = true;      // false: it orders no reads, and no writes unless it `keeps_votes`
+  bool keeps_votes = false; // without a log; `stored` is then the record of `vote_keeper`
   storage::stored_group stored;
   /// Counts if `stored` has no checkpoint; so does `preferred_leader`.
   storage::checkpoint_record first;
@@ -62,11 +64,26 @@ struct core_effects {
   node_id late_successor{}; // the hand-over to it has been given up
 };
 
+/// Prepares the start of a member without a log, and returns its vote if the record is complete.
+/// The recorded members then stand before the first entry: the owner's list may have others, and an
+/// entry that ends the doubt uncommitted may be replaced.
+inline std::optional<storage::vote_record> recall_vote(core_setup& setup) {
+  if (setup.has_log) return std::nullopt;
+  const storage::stored_group record = std::exchange(setup.stored, {});
+  if (!setup.keeps_votes || !setup.first.is_in_doubt || !record.checkpoint
+      || (record.checkpoint->is_in_doubt && setup.rules.doubts_partial_votes))
+    return std::nullopt;
+  if (setup.rules.recalls_term) setup.stored.vote = record.vote;
+  setup.stored.newest_members = std::exchange(setup.first.members, record.checkpoint->members);
+  return record.vote;
+}
+
 struct member_context {
   explicit member_context(core_setup& setup)
       : group(setup.group), self(setup.self), start(setup.start), has_log(setup.has_log),
-        rules(setup.rules), limits(setup.limits), is_up(std::move(setup.is_up)),
-        load(std::move(setup.load)), budgets(std::move(setup.budgets)),
+        keeps_votes(setup.keeps_votes), rules(setup.rules), limits(setup.limits),
+        is_up(std::move(setup.is_up)), load(std::move(setup.load)),
+        budgets(std::move(setup.budgets)), recalled(recall_vote(setup)),
         log(setup.stored, std::move(setup.first), rules) {}
   member_context(const member_context&) = delete;
   member_context& operator=(const member_context&) = delete;
@@ -97,12 +114,16 @@ struct member_context {
   const group_id group;
   const node_id self;
   incarnation start;
-  const bool has_log;
+  const bool has_log, keeps_votes;
   const safety_rules rules;
   const group_limits limits;
   const std::function<bool(node_id)> is_up;
   const std::function<route_load(node_id)> load;
   const budget_access budgets;
+  /// The last vote before this start, if the member has forgotten nothing but entries. Those have
+  /// at most its term.
+  std::optional<storage::vote_record> recalled;
+  unsigned votes_without_notice = 0; // granted since a leader last answered its doubt
   member_log log;
   core_effects effects;
   std::uint64_t beats = 0;

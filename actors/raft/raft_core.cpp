@@ -23,9 +23,10 @@ bool is_possible_state(log_position at, const membership& members, term_number t
 } // namespace
 
 template <class Body>
-void raft_core::send_when_durable(node_id to, Body body) {
-  if (held_.size() < most_held_messages)
-    held_.push_back({log().promises_made(), context_.address(to, std::move(body))});
+void raft_core::send_when_durable(node_id to, Body body, bool counts_as_sound) {
+  if (held_.size() >= most_held_messages) return;
+  held_.push_back({log().promises_made(), context_.address(to, std::move(body))});
+  if (counts_as_sound) held_.back().what.message.is_in_doubt = false;
 }
 
 raft_core::raft_core(core_setup setup, core_time now)
@@ -79,6 +80,7 @@ void raft_core::begin_doubt(incarnation next) {
   election_.abandon();
   held_.clear();
   context_.start = next;
+  context_.recalled.reset();
   context_.log.begin_doubt();
   context_.for_others([&](node_id node) { send_when_durable(node, hello{}); });
 }
@@ -128,6 +130,8 @@ bool raft_core::on_append(node_id from, raft_message& message, core_time now) {
     adopt_term(message.term);
     election_.abandon();
     follower_.emplace(context_, from, message.sender);
+    if (context_.keeps_votes && context_.rules.records_leader)
+      context_.log.set_vote({message.term, from, message.sender});
   }
   if (log().checkpoint().stands_in && context_.rules.replaces_stand_in) begin_receiving();
   if (follower_) follower_->on_append(std::move(append), now);
@@ -152,7 +156,8 @@ void raft_core::on_vote_request(node_id from, const raft_message& message, core_
   if (!request.is_pre && (request.is_forced || !has_leader())) adopt_term(message.term);
   // The hand-over has failed. Those that the successor has not reached would refuse their votes.
   if (request.is_pre && !election_.awaits(from)) send_resignation();
-  send_when_durable(from, election_.on_request(from, message, has_leader(), now));
+  const bool vouches = election_.vouches_for(from, message);
+  send_when_durable(from, election_.on_request(from, message, has_leader(), now), vouches);
   if (follower_progress* follower = leader_ ? leader_->find(from) : nullptr) follower->beat_now();
 }
 
@@ -257,6 +262,7 @@ void raft_core::choose_syncs() {
 void raft_core::take_writes() {
   for (storage::log_write& write : context_.log.take_writes()) {
     if (context_.has_log) context_.effects.writes.push_back(std::move(write));
+    else if (context_.keeps_votes) votes_.take(write, context_);
     else context_.log.on_written();
   }
 }

@@ -18,6 +18,7 @@
 #include "actors/raft/follower_role.hpp"
 #include "actors/raft/leader_role.hpp"
 #include "actors/raft/member_context.hpp"
+#include "actors/raft/vote_keeper.hpp"
 
 namespace troupe::raft {
 
@@ -42,7 +43,10 @@ public:
   /// A part of a message has come. True: `flush` has work.
   bool on_piece(node_id from) { return follower_ && leader() == from && follower_->on_piece(); }
   /// The oldest write is durable.
-  void on_written() { context_.log.on_written(); }
+  void on_written() {
+    if (context_.has_log) context_.log.on_written();
+    else votes_.on_written(context_.log);
+  }
   void on_synced() { context_.log.on_synced(); }
   /// Without entries if the read has failed. False: the log has lost what the member needs.
   bool on_read(const read_order& order, std::vector<log_entry> entries);
@@ -122,6 +126,8 @@ public:
 
   /// It may have forgotten votes or entries. An incarnation never returns to doubt, hence `next`.
   void begin_doubt(incarnation next);
+  /// Returns whether it is in doubt, and relies on nothing from before its start.
+  bool doubts_everything() const { return log().is_in_doubt() && !context_.recalled; }
   /// The message is the append of a leader that lacks an entry which is committed here.
   bool is_contradicted_by(node_id from, const raft_message& message) const;
   /// The millions of its terms count from now on, and the rest is random. A voter that has
@@ -158,7 +164,7 @@ private:
   void adopt_term(term_number term);
   void resign();
   template <class Body>
-  void send_when_durable(node_id to, Body body);
+  void send_when_durable(node_id to, Body body, bool counts_as_sound = false);
 
   core_time beat_due() const;
   void beat(core_time now);
@@ -173,6 +179,7 @@ private:
   member_context context_;
   budget_share kept_{context_.budgets.memory};
   election election_;
+  vote_keeper votes_;
   std::optional<follower_role> follower_;
   std::unique_ptr<leader_role> leader_;
   std::vector<held_message> held_;

@@ -32,6 +32,11 @@ struct safety_rules {
   bool demotes_pair_by_ack = true;
   bool prefers_sound_log = true; // to one of equal length in doubt
   bool replaces_stand_in = true; // by a transfer from any other leader
+  // Of a member without a log that keeps its votes.
+  bool recalls_term = true;         // so it follows no older leader
+  bool records_leader = true;       // as its vote, before the first ack
+  bool vouches_by_term = true;      // only for a log that has all that it may have acked
+  bool doubts_partial_votes = true; // a record that may lack a vote counts as none
 };
 
 /// In bytes. An entry counts with `entry_overhead` more than its body has.

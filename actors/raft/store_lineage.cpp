@@ -119,6 +119,16 @@ void store_lineage::close() {
   save();
 }
 
+std::uint64_t store_lineage::run() const {
+  const std::lock_guard lock(mutex_);
+  return core_.run();
+}
+
+bool store_lineage::is_latest_run(std::uint64_t number) const {
+  const std::lock_guard lock(mutex_);
+  return core_.is_latest_run(number);
+}
+
 bool store_lineage::must_doubt(group_id group) const {
   const std::lock_guard lock(mutex_);
   return core_.must_doubt(group);

@@ -35,6 +35,8 @@ public:
   /// Writes the file for the last time.
   void close();
 
+  std::uint64_t run() const;
+  bool is_latest_run(std::uint64_t number) const;
   bool must_doubt(group_id group) const;
   void settle(group_id group);
   /// A member that starts as the only voter elects itself, whatever it has forgotten.

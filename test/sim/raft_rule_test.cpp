@@ -1,5 +1,6 @@
 // The seeds of a toy group, and a script for each safety rule that seeds rarely need. Each script
 // holds with all rules and fails without its own.
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <stdexcept>
@@ -18,8 +19,12 @@ namespace {
 
 /// Node 1 runs, and the script speaks for all others.
 struct puppets : toy_group {
-  explicit puppets(const safety_rules& rules, unsigned voters = 3)
-      : toy_group({.voters = voters, .rules = rules, .noticing = 100000h}) {
+  explicit puppets(const safety_rules& rules, unsigned voters = 3, bool has_log = true)
+      : toy_group({.voters = voters,
+                   .has_log = has_log,
+                   .rules = rules,
+                   .noticing = 100000h,
+                   .keeps_votes = !has_log}) {
     passes = [this](unsigned, unsigned, const raft_message& message) {
       said.push_back(message);
       return false;
@@ -64,6 +69,20 @@ struct puppets : toy_group {
     await_campaign();
     grant(2);
     invariant(one.core->is_leader());
+  }
+  void restart() {
+    one.crash();
+    one.start();
+    run(5ms);
+  }
+  /// Returns whether node 1 grants that candidate a vote that counts as sound.
+  bool vouches_for(unsigned from, std::uint64_t last_term) {
+    said.clear();
+    tell(from, 9, vote_request{{log_index{1}, term_number{last_term}}, false, true});
+    return std::ranges::any_of(said, [](const raft_message& message) {
+      const auto* vote = std::get_if<vote_answer>(&message.body);
+      return vote != nullptr && vote->is_granted && !message.is_in_doubt;
+    });
   }
 
   template <class Body>
@@ -298,9 +317,49 @@ void lost_lazy_write_makes_no_majority(const safety_rules& rules) {
   demand(group[3].sum == group.checker.last_sum() && group[3].sum != 0, "a write is lost");
 }
 
+// Node 3 may have committed entries of term 2 with node 1.
+void recalled_term_refuses_an_older_leader(const safety_rules& rules) {
+  puppets p{rules, 3, false};
+  p.append(3, 2, {}, {2});
+  p.restart();
+  p.said.clear();
+  p.append(2, 1, {}, {1});
+  demand(p.last<append_answer>() == nullptr, "a restarted member follows a deposed leader");
+}
+
+// Node 2 has lost the election of term 2, and has only the first entry of its winner.
+void loser_gets_no_sound_vote(const safety_rules& rules) {
+  puppets p{rules, 3, false};
+  p.tell(2, 2, vote_request{{}, false, true});
+  p.append(3, 2, {}, {2, 2});
+  p.restart();
+  demand(!p.vouches_for(2, 2), "a candidate passes for the leader of its term");
+}
+
+void sound_vote_needs_all_forgotten_entries(const safety_rules& rules) {
+  const auto is_sound = [&](unsigned candidate, std::uint64_t last_term) {
+    puppets p{rules, 3, false};
+    p.append(3, 2, {}, {2, 2});
+    p.restart();
+    return p.vouches_for(candidate, last_term);
+  };
+  invariant(is_sound(3, 2) && is_sound(2, 3));
+  demand(!is_sound(2, 2) && !is_sound(3, 1), "a vote counts for a log that may lack a commit");
+}
+
+void wiped_member_recalls_no_vote(const safety_rules& rules) {
+  puppets p{rules, 3, false};
+  p.append(2, 5, {}, {5});
+  p.one.wipe();
+  p.restart();
+  p.append(3, 2, {}, {2});
+  p.restart();
+  demand(!p.vouches_for(3, 2), "a record that lacks a term counts");
+}
+
 using rule_switch = bool safety_rules::*;
 
-constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 15> rule_scripts{{
+constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 19> rule_scripts{{
     {&safety_rules::syncs_before_vote, vote_waits_for_its_write},
     {&safety_rules::cuts_pending_writes, old_write_vouches_for_no_new_entry},
     {&safety_rules::commits_own_term, figure_8},
@@ -316,6 +375,10 @@ constexpr std::array<std::pair<rule_switch, void (*)(const safety_rules&)>, 15> 
     {&safety_rules::prefers_sound_log, doubtful_candidate_needs_a_longer_log},
     {&safety_rules::doubts_lazy_log, lost_lazy_write_makes_no_majority},
     {&safety_rules::replaces_stand_in, stand_in_ends_with_the_next_entry},
+    {&safety_rules::recalls_term, recalled_term_refuses_an_older_leader},
+    {&safety_rules::records_leader, loser_gets_no_sound_vote},
+    {&safety_rules::vouches_by_term, sound_vote_needs_all_forgotten_entries},
+    {&safety_rules::doubts_partial_votes, wiped_member_recalls_no_vote},
 }};
 constexpr std::array rules_of_seeds{
     &safety_rules::votes_once,         &safety_rules::votes_by_log,

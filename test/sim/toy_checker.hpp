@@ -32,6 +32,7 @@ enum class toy_path : std::uint8_t {
   confirmed_read,
   slow_owner,
   lost_lazy_write,
+  vouched_vote,
 };
 
 inline constexpr std::array toy_path_names{
@@ -54,6 +55,7 @@ inline constexpr std::array toy_path_names{
     "a read was confirmed",
     "a follower withheld its ack",
     "a crash lost a lazy write",
+    "a vote in doubt counted as sound",
 };
 
 struct toy_violation : std::runtime_error {

@@ -36,6 +36,7 @@ struct toy_options {
   std::uint64_t catchup = memory_budget::usual_bytes;
   bool is_lazy = false, is_short_of_cpu = false;
   route_load load = route_load::quiet;
+  bool keeps_votes = false; // without a log
 };
 
 class toy_group;

@@ -25,6 +25,7 @@ void toy_replica::start() {
   setup.self = node_id{number_};
   setup.start = start_ = incarnation{group_.below(UINT64_MAX) + 1};
   setup.has_log = options.has_log;
+  setup.keeps_votes = options.keeps_votes;
   synced_.reset();
   setup.stored = disk.load();
   setup.first.is_in_doubt = was_wiped_ || number_ > options.voters;
@@ -166,6 +167,9 @@ void toy_replica::carry_out(core_effects effects) {
     if (answer != nullptr && answer->acked < std::min(answer->matched, log().durable())
         && holds_commands)
       checker.count(toy_path::slow_owner);
+    if (const auto* vote = std::get_if<vote_answer>(&body);
+        vote != nullptr && vote->is_granted && !what.message.is_in_doubt && log().is_in_doubt())
+      checker.count(toy_path::vouched_vote);
     if (request != nullptr && request->is_forced) checker.count(toy_path::hand_over);
     if (std::holds_alternative<resignation>(body)) checker.count(toy_path::resignation);
     if (group_.below(4000) < group_.options.loss) core->on_unsent(what, group_.time);

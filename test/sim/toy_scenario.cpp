@@ -76,6 +76,7 @@ private:
     options.stragglers = one_of(0U, 20U, 150U);
     options.is_lazy = dice.below(4) == 0;
     options.is_short_of_cpu = dice.below(2) == 0;
+    options.keeps_votes = !options.has_log && dice.below(4) != 0;
     return options;
   }
 

@@ -295,6 +295,7 @@ class Rescue(ServersCase):
         self.a.insist("$JS.API.STREAM.NAMES")
         self.assertIn("the change is recorded", self.a.api("STREAM.UPDATE.S", {**config, "num_replicas": 3})["error"]["description"])
         self.kill(nodes[2])
+        shutil.rmtree(nodes[1].store)  # with its recorded vote it would elect n0
         nodes[1].start()
         wait_until(lambda: self.holders() == {"n0", "n1"}, "the empty replica")
         self.assertEqual(self.group()["desired"]["status"]["description"], "waiting for a leader (down: n2)")

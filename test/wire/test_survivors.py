@@ -66,6 +66,20 @@ class Survivors(MemberCase):
         self.fill(1)
         self.assertLessEqual(self.acked.items(), self.a.bodies().items())
 
+    def test_a_memory_stream_goes_on_with_its_leader_and_a_restarted_follower(self) -> None:
+        nodes = self.begin("", "", "")
+        self.stream(storage="memory")
+        self.lead(nodes[0])
+        self.fill(1)
+        self.await_current()
+        self.kill(nodes[2])
+        for _ in range(2):
+            self.fill(20)
+            self.kill(nodes[1])
+            nodes[1].start()
+        self.fill(1)
+        self.assertEqual(self.a.bodies(), self.acked)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -52,7 +52,7 @@ void choose_role(stream_setup& setup) {
   setup.make_observer = [](stream_setup& of) -> std::unique_ptr<stream_observer> {
     return std::make_unique<stream_tally>(of);
   };
-  if (setup.group && setup.group->stored.checkpoint)
+  if (setup.group && setup.group->stored.checkpoint && setup.store.kind == storage::medium::disk)
     setup.store.synced = promised_by(*setup.group->stored.checkpoint).last();
 }
 
@@ -65,7 +65,7 @@ void join_group(const manager_parts& parts, const disk_job& job, stream_setup& s
     group.peers.push_back(raft::node_id{peer});
   if (job.carried.founds) group.peers = {cluster.self};
   group.is_sound = job.stream.is_sound || job.carried.founds;
-  if (meta.id != 0) group.stored = cluster.log->load(group.id);
+  if (meta.id != 0 || !group.is_sound) group.stored = cluster.log->load(group.id);
   if (meta.id == 0 || meta.group == meta.id) return;
   group.report_empty_start = [watch = parts.storage->watch, meta,
                               directory = setup.store.directory] {

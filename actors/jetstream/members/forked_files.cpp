@@ -57,8 +57,10 @@ result<void> quarantine_forked_stream(node_storage& node, const storage::stream_
                                       const storage::store_options& options) {
   const raft::group_id group{meta.group};
   if (!node.lineage || !node.lineage->has_forked(group)) return {};
-  if (meta.id != 0)
-    if (auto ok = replace_forked_folder(node, meta, options); !ok) return ok;
+  // The recorded vote of a memory replica is of the other history.
+  auto ok = meta.id != 0 ? replace_forked_folder(node, meta, options)
+                         : drop_forked_entries(*node.log, group);
+  if (!ok) return ok;
   node.lineage->end_fork(group);
   return {};
 }

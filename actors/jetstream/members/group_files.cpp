@@ -112,6 +112,7 @@ result<void> group_files::accept_losses(const storage::checkpoint_record& checkp
 }
 
 result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group) {
+  if (is_in_memory_) return {}; // the log has only its vote
   const storage::stored_group stored = log.load(group);
   // The entries of a replica that awaits a transfer do not continue its files.
   if (!stored.checkpoint || stored.checkpoint->is_receiving || hole_ == storage::hole_kind::all)
