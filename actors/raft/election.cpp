@@ -11,8 +11,6 @@ namespace {
 constexpr core_time campaign_step = std::chrono::milliseconds{50};
 constexpr core_time wait_for_present_leader = std::chrono::milliseconds{100};
 constexpr core_time wait_for_preferred_leader = std::chrono::milliseconds{500};
-/// Leaves a stream, which holds publishes for 2 s, time for another election.
-constexpr core_time wait_for_successors_campaign = std::chrono::milliseconds{700};
 constexpr core_time longest_wait_for_winners_disk = std::chrono::seconds{2};
 
 core_time wait_for_fitter_voters(reluctance own) {

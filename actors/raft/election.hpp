@@ -4,6 +4,7 @@
 // the next pre-vote, so that slow disks cannot prevent an election.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <random>
 #include <vector>
@@ -11,6 +12,9 @@
 #include "actors/raft/member_context.hpp"
 
 namespace troupe::raft {
+
+/// Leaves a stream, which holds publishes for 2 s, time for another election.
+inline constexpr core_time wait_for_successors_campaign = std::chrono::milliseconds{700};
 
 class election {
 public:

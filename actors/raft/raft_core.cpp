@@ -115,6 +115,14 @@ void raft_core::send_resignation() {
   });
 }
 
+// Followers that the successor has not reached would wait for this member's campaign, which a
+// reluctant member puts off. The successor's disk may be as slow as this one.
+void raft_core::resign_if_due(core_time now) {
+  if (now >= resign_at_) send_resignation();
+  if (unresigned_ == term_number{} || !log().has_kept_promises()) resign_at_ = never;
+  else resign_at_ = std::min(resign_at_, now + wait_for_successors_campaign);
+}
+
 bool raft_core::on_append(node_id from, raft_message& message, core_time now) {
   auto& append = std::get<append_request>(message.body);
   const bool is_known = is_from_leader(from, message);
@@ -300,6 +308,7 @@ core_effects raft_core::flush(core_time now) {
   if (is_stopped_) return {};
   beat(now);
   choose_role(now);
+  resign_if_due(now);
   choose_syncs();
   if (leader_) {
     // Without a log an entry is durable at once, and its commit may allow the next.
@@ -327,7 +336,8 @@ void raft_core::hurry(node_id to) {
 core_time raft_core::deadline() const {
   if (is_stopped_) return never;
   const bool may_send = leader_ && log().has_kept_promises();
-  return std::min({beat_due(), election_.deadline(), may_send ? leader_->deadline() : never});
+  return std::min(
+      {beat_due(), election_.deadline(), resign_at_, may_send ? leader_->deadline() : never});
 }
 
 std::vector<addressed_message> raft_core::stop() {

@@ -161,6 +161,7 @@ private:
   void on_vote_answer(node_id from, const raft_message& message, core_time now);
   void on_hello(node_id from, const raft_message& message, core_time now);
   void send_resignation();
+  void resign_if_due(core_time now);
   void adopt_term(term_number term);
   void resign();
   template <class Body>
@@ -189,7 +190,8 @@ private:
   std::uint64_t round_ = 0, confirmed_round_ = 0;
   std::uint64_t receiving_promise_ = 0;
   bool has_caught_up_ = false, is_behind_ = false, is_stopped_ = false, wants_lazy_ = false;
-  term_number unresigned_{}; // it has led in that term, and not told of the end
+  term_number unresigned_{};    // it has led in that term, and not told of the end
+  core_time resign_at_ = never; // when it tells, unless a leader is known by then
 };
 
 } // namespace troupe::raft

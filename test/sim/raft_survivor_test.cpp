@@ -58,4 +58,20 @@ TEST_CASE("raft group: without a log entries wait for no disk within a term", "[
   CHECK(group[1].log().committed() == group[1].log().last().index);
 }
 
+TEST_CASE("raft group: a leader that needs a repair resigns soon after a failed handover",
+          "[raft]") {
+  toy_group group{{.voters = 5}};
+  group.start_voters();
+  group[1].core->set_reluctance(reluctance::hole);
+  group.passes = [](unsigned from, unsigned to, const raft_message& message) {
+    return from != 2 || (to == 1 && message.term <= term_number{2});
+  };
+  REQUIRE(group[1].core->hand_over(node_id{2}, group.time));
+  group[1].turn();
+  group.run(300ms);
+  REQUIRE(group.leader() == 0);
+  group.run(1200ms);
+  CHECK(group.leader() > 2);
+}
+
 } // namespace troupe::raft::toy
