@@ -160,6 +160,13 @@ bool election::is_quorum(const ballots& granted) const {
              || reached_by_all(members.learners, standing) != 0);
 }
 
+bool election::has_majority_in_doubt() const {
+  const membership& members = context_.log.members();
+  const auto count = std::ranges::count_if(
+      votes_, [&](const ballot& one) { return !one.is_sound && members.is_voter(one.node); });
+  return count > std::ssize(members.voters) / 2;
+}
+
 bool election::may_vote_for(node_id candidate, incarnation of) const {
   const storage::vote_record& vote = context_.log.vote();
   if (vote.candidate == node_id{} || !context_.rules.votes_once) return true;

@@ -23,6 +23,8 @@ public:
 
   core_time deadline() const { return voted_at_ == never ? due_ : never; }
   bool has_won() const { return is_quorum(votes_); }
+  /// Returns whether more than half of the voters have cast their votes in doubt.
+  bool has_majority_in_doubt() const;
   bool awaits(node_id node) const { return awaited_ == node; }
   bool has_asked_holder(node_id node) const {
     return names(pre_votes_, node) || names(votes_, node);

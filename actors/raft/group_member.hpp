@@ -145,6 +145,8 @@ public:
   bool is_established() const { return core_.is_established(); }
   /// It leads, an entry of its term is committed, and the owner has applied all commands.
   bool may_serve() const { return core_.may_serve(); }
+  /// Returns true once after it was elected by a majority in doubt, which may have lost commits.
+  bool take_win_in_doubt() { return core_.take_win_in_doubt(); }
   /// Appends a command that the owner has already carried out, so it counts as applied. Only while
   /// `may_serve`. If the member then ceases to lead before it is committed, the owner must rewind.
   /// Like `propose` it throws `std::length_error` beyond `group_limits::entry`.

@@ -253,15 +253,20 @@ void raft_core::choose_role(core_time now) {
   if (!election_.has_won()) election_.advance(follower_ ? follower_->leader() : node_id{}, now);
   if (log().term() != before) follower_.reset();
   if (!election_.has_won()) return;
+  has_won_in_doubt_ = election_.has_majority_in_doubt() && log().last().index != log_index{};
   election_.rest();
   leader_ = std::make_unique<leader_role>(context_, round_);
 }
 
-// While a voter is missing, the doubt after a crash of another one would stop the group.
-void raft_core::choose_syncs() {
-  const bool is_lazy =
-      context_.may_be_lazy()
-      && (leader_ ? wants_lazy_ && leader_->do_all_follow() : log().is_lazy() && has_leader());
+// While a voter is missing, the doubt after a crash of another one would stop the group. So would a
+// crash of all, which an idle group has no reason to risk.
+void raft_core::choose_syncs(core_time now) {
+  constexpr core_time idle_after = std::chrono::seconds{5};
+  if (std::exchange(newest_seen_, log().last().index) != log().last().index)
+    idle_at_ = now + idle_after;
+  const bool is_lazy = context_.may_be_lazy()
+                       && (leader_ ? wants_lazy_ && now < idle_at_ && leader_->do_all_follow()
+                                   : log().is_lazy() && has_leader());
   if (is_lazy == log().is_lazy()) return;
   context_.log.set_lazy(is_lazy);
   if (leader_) leader_->beat_now();
@@ -309,7 +314,7 @@ core_effects raft_core::flush(core_time now) {
   beat(now);
   choose_role(now);
   resign_if_due(now);
-  choose_syncs();
+  choose_syncs(now);
   if (leader_) {
     // Without a log an entry is durable at once, and its commit may allow the next.
     for (log_index last{}; std::exchange(last, log().last().index) != log().last().index;) {
@@ -336,8 +341,9 @@ void raft_core::hurry(node_id to) {
 core_time raft_core::deadline() const {
   if (is_stopped_) return never;
   const bool may_send = leader_ && log().has_kept_promises();
-  return std::min(
-      {beat_due(), election_.deadline(), resign_at_, may_send ? leader_->deadline() : never});
+  const core_time sync_at = leader_ && log().is_lazy() ? idle_at_ : never;
+  return std::min({beat_due(), election_.deadline(), resign_at_, sync_at,
+                   may_send ? leader_->deadline() : never});
 }
 
 std::vector<addressed_message> raft_core::stop() {

@@ -95,6 +95,7 @@ public:
 
   bool is_established() const { return leader_ && applied_.index >= leader_->first_index(); }
   bool may_serve() const;
+  bool take_win_in_doubt() { return std::exchange(has_won_in_doubt_, false); }
   log_position propose(std::string body);
   log_position propose_applied(std::string body);
   std::uint64_t begin_round();
@@ -170,7 +171,7 @@ private:
   core_time beat_due() const;
   void beat(core_time now);
   void choose_role(core_time now);
-  void choose_syncs();
+  void choose_syncs(core_time now);
   void take_writes();
   void pass_own_entries();
   void release_entries();
@@ -189,7 +190,10 @@ private:
   core_time next_beat_;
   std::uint64_t round_ = 0, confirmed_round_ = 0;
   std::uint64_t receiving_promise_ = 0;
+  log_index newest_seen_{}; // by `choose_syncs`
+  core_time idle_at_{};     // a lazy group syncs then, unless another entry comes
   bool has_caught_up_ = false, is_behind_ = false, is_stopped_ = false, wants_lazy_ = false;
+  bool has_won_in_doubt_ = false;
   term_number unresigned_{};    // it has led in that term, and not told of the end
   core_time resign_at_ = never; // when it tells, unless a leader is known by then
 };

@@ -74,4 +74,22 @@ TEST_CASE("raft group: a leader that needs a repair resigns soon after a failed 
   CHECK(group.leader() > 2);
 }
 
+TEST_CASE("raft group: an idle lazy group syncs, and a busy one notes a crash of all", "[raft]") {
+  const bool is_idle = GENERATE(true, false);
+  toy_group group{{.is_lazy = true}};
+  group.start_voters();
+  REQUIRE(group[1].publish());
+  group.run(is_idle ? 6s : 1s);
+  for (const unsigned n : {1U, 2U, 3U})
+    group[n].crash();
+  group[1].start();
+  group[2].start();
+  group.run(3s);
+  CHECK((group.leader() != 0) == is_idle);
+  group[3].start();
+  group.run(3s);
+  REQUIRE(group.leader() != 0);
+  CHECK(group[group.leader()].core->take_win_in_doubt() == !is_idle);
+}
+
 } // namespace troupe::raft::toy

@@ -1,6 +1,7 @@
 """A stream goes on wherever a survivor must have all that was confirmed."""
 
 import os
+import signal
 import unittest
 
 from harness import wait_until
@@ -79,6 +80,17 @@ class Survivors(MemberCase):
             nodes[1].start()
         self.fill(1)
         self.assertEqual(self.a.bodies(), self.acked)
+
+    def test_a_lazy_stream_warns_after_a_crash_of_all(self) -> None:
+        self.begin("", "", "")
+        self.stream(metadata={"troupe.sync": "lazy"})
+        self.await_current()
+        self.fill(200)
+        for node in self.cluster.nodes:
+            os.kill(node.server.pid, signal.SIGSTOP)  # or the others would sync after the first kill
+        self.cluster.kill()
+        self.cluster.start()
+        self.await_line("syncs lazily, and goes on after a crash of most of its servers")
 
 
 if __name__ == "__main__":

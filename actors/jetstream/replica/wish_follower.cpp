@@ -1,10 +1,12 @@
 #include "actors/jetstream/replica/wish_follower.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "actors/jetstream/replica/missing_peers.hpp"
 #include "protocol/raft/names.hpp"
+#include "protocol/release.hpp"
 
 namespace troupe::jetstream {
 
@@ -20,6 +22,9 @@ bool wish_follower::advance(std::uint64_t version) {
   if (std::exchange(holders_version_, place.version) != place.version)
     member_.set_holders(place.holders);
   post_standing();
+  if (member_.take_win_in_doubt() && is_lazy_stream(stream_.config))
+    report_possible_loss(std::string(stream_.account->name()), stream_.config.name,
+                         "syncs lazily, and goes on after a crash of most of its servers");
   std::optional<wish_step> step;
   if (place.wish && version == place.version && member_.is_leader()) step = next_step(*place.wish);
   member_.want_voters(step ? step->voters : std::vector<raft::node_id>{});
