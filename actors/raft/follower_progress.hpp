@@ -45,6 +45,7 @@ public:
   }
   /// It has confirmed that it expects no beats.
   bool is_resting() const { return is_resting_; }
+  bool is_receiving() const { return is_receiving_; }
   bool is_deferred() const { return deferred_until_ != never; }
   /// It has acked more, or the same sooner.
   bool is_ahead_of(const follower_progress& other) const;

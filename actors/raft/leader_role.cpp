@@ -113,7 +113,7 @@ log_index leader_role::held_by_all() const {
 
 bool leader_role::has_lagging_voter() const {
   return std::ranges::any_of(followers_, [this](const follower_progress& follower) {
-    return follower.acked() < commit_a_beat_ago_
+    return (follower.acked() < commit_a_beat_ago_ || follower.is_receiving())
            && context_.log.members().is_voter(follower.node());
   });
 }

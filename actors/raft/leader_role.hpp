@@ -31,7 +31,8 @@ public:
   std::uint64_t confirmed_round() const;
   /// All followers that are up have acked it.
   log_index held_by_all() const;
-  /// Returns whether a voter has not acked an entry that was committed a beat ago.
+  /// Returns whether a voter takes a transfer, or has not acked an entry that was committed a beat
+  /// ago.
   bool has_lagging_voter() const;
   /// It follows, and has what was committed a beat ago.
   bool is_current(const follower_progress& follower) const;

@@ -92,4 +92,15 @@ TEST_CASE("raft group: an idle lazy group syncs, and a busy one notes a crash of
   CHECK(group[group.leader()].core->take_win_in_doubt() == !is_idle);
 }
 
+TEST_CASE("raft group: a voter that takes a transfer lags, whatever it has acked", "[raft]") {
+  toy_group group;
+  group.start_voters();
+  REQUIRE_FALSE(group[1].core->has_lagging_voter());
+  group[3].holds_transfer = true;
+  group[3].core->begin_receiving();
+  group[3].turn();
+  group.run(2s);
+  CHECK(group[1].core->has_lagging_voter());
+}
+
 } // namespace troupe::raft::toy
