@@ -108,10 +108,11 @@ void group_member::advance() {
   port_.home().timers().arm(timer_, core_.deadline());
   if (leader() == known_leader_) return;
   known_leader_ = leader();
-  const peer_state* state = port_.peer(known_leader_);
+  if (known_leader_ == node_id{}) return log::debug("{} has no leader", label_);
+  last_leader_ = known_leader_;
+  const peer_state* state = port_.peer(last_leader_);
   leader_process_ = state != nullptr ? state->start : incarnation{};
-  if (known_leader_ == node_id{}) log::debug("{} has no leader", label_);
-  else log::debug("{} has the leader {} in term {}", label_, to_text(known_leader_), value(term()));
+  log::debug("{} has the leader {} in term {}", label_, to_text(known_leader_), value(term()));
 }
 
 bool group_member::send(const addressed_message& what) {
@@ -215,8 +216,9 @@ void group_member::on_fork(const std::string& evidence) {
 }
 
 void group_member::on_peers() {
-  const peer_state* state = port_.peer(known_leader_);
-  if (state != nullptr && state->start != leader_process_ && leader() == known_leader_)
+  // A leader that was down counts as alive again once its node is up, in whichever process.
+  const peer_state* state = port_.peer(last_leader_);
+  if (state != nullptr && state->start != leader_process_ && leader() == last_leader_)
     core_.on_leader_restart();
   std::uint64_t processes = 0;
   for (const auto* nodes : {&members().voters, &members().learners})

@@ -262,9 +262,9 @@ private:
   const std::shared_ptr<return_path> return_path_;
   raft_core core_;
   timer timer_;
-  node_id known_leader_{};
-  incarnation leader_process_{};
-  std::uint64_t processes_up_ = 0; // the sum of their incarnations
+  node_id known_leader_{}, last_leader_{}; // the second stays while there is no leader
+  incarnation leader_process_{};           // of `last_leader_`
+  std::uint64_t processes_up_ = 0;         // the sum of their incarnations
   std::vector<group_note> notes_;
   std::size_t note_bytes_ = 0;
   std::string failure_;
