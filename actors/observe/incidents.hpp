@@ -31,6 +31,7 @@ enum class incident_kind : uint8_t {
   replication_refused,
   old_store,
   ids_lost,
+  possible_loss,
   read_failed, // `detail`: the cause
   duplicate_server,
   issuer_failed, // `reason`: its name; `detail`: the cause

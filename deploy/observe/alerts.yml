@@ -213,6 +213,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream may lack message ids"
           runbook_url: docs/troubleshooting.md#ids_lost
+      - alert: TroupePossibleLoss
+        expr: troupe_problems{kind="possible_loss"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream may have lost confirmed messages"
+          runbook_url: docs/troubleshooting.md#possible_loss
       - alert: TroupeReplicaDamaged
         expr: troupe_problems{kind="replica_damaged"} > 0
         for: 1m

@@ -86,6 +86,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"ids_lost", "warning", "reports",
      "Check the disk and its free space. For one duplicate window the stream may store a repeated "
      "publish again."},
+    {"possible_loss", "warning", "reports",
+     "Compare its last sequence with the publishers' PubAcks, and publish missing messages again."},
     {"replica_damaged", "warning", "",
      "Keep the stream's other servers up until it is repaired, and check this server's disk."},
     {"replica_repaired", "warning", "",

@@ -42,6 +42,7 @@ enum class problem_kind : uint8_t {
   jetstream_peer_down,
   read_failed,
   ids_lost,
+  possible_loss,
   replica_damaged,
   replica_repaired,
   replica_behind,

@@ -179,6 +179,8 @@ private:
       add_of_asset(kind::read_failed, e, " cannot read messages");
     for (const auto& e : all[event::ids_lost].entries)
       add_incident(kind::ids_lost, e, "Stream " + go_quote(e.reason) + " may lack message ids");
+    for (const auto& e : all[event::possible_loss].entries)
+      add_of_asset(kind::possible_loss, e, " may have lost confirmed messages");
     for (const auto& e : all[event::replication_refused].entries)
       add_incident(kind::replication_refused, e, "Replication refuses messages of another server");
     for (const auto& e : all[event::duplicate_server].entries)

@@ -63,6 +63,7 @@ class Survivors(MemberCase):
         self.a.insist("$JS.API.STREAM.NAMES")
         self.remove(nodes[2])
         self.await_line("Confirmed messages may be lost")
+        wait_until(lambda: any("possible_loss" in node.problems() for node in self.others()), "the problem")
         self.assertEqual(self.settled(2), {"n0", "n1"})
         self.fill(1)
         self.assertLessEqual(self.acked.items(), self.a.bodies().items())
@@ -91,6 +92,7 @@ class Survivors(MemberCase):
         self.cluster.kill()
         self.cluster.start()
         self.await_line("syncs lazily, and goes on after a crash of most of its servers")
+        wait_until(lambda: any("possible_loss" in node.problems() for node in self.others()), "the problem")
 
 
 if __name__ == "__main__":

@@ -1,8 +1,10 @@
 #include "actors/jetstream/replica/missing_peers.hpp"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
 
 namespace troupe::jetstream {
@@ -41,6 +43,12 @@ stranded_board::standing standing_of(const raft::group_member& member, const raf
 void report_possible_loss(const std::string& account, const std::string& stream,
                           const std::string& how) {
   log::warn("Stream '{} > {}' {}. Confirmed messages may be lost", account, stream, how);
+  observe::incident event;
+  event.kind = observe::incident_kind::possible_loss;
+  event.account = account;
+  event.reason = event.stream = stream;
+  event.detail = "It " + how;
+  observe::record_incident(std::move(event));
 }
 
 } // namespace troupe::jetstream

@@ -28,6 +28,7 @@ raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) 
   out.owner = owner_of(stream);
   out.port = &port;
   if (stream.store.kind == storage::medium::disk) out.log = stream.tools->cluster->log.get();
+  else out.vote_log = stream.tools->cluster->log.get();
   out.stored = std::move(group.stored);
   out.lineage = stream.tools->cluster->lineage.get();
   out.first_members.voters = group.peers;
