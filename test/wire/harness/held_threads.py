@@ -6,14 +6,28 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-from .server import Server
+from .server import Server, wait_until
 
-SEIZE, INTERRUPT, DETACH, ANY_THREAD = 0x4206, 0x4207, 17, 0x40000000
+SEIZE, INTERRUPT, CONTINUE, DETACH, ANY_THREAD = 0x4206, 0x4207, 7, 17, 0x40000000
 
 
 def _ptrace(request: int, thread: int) -> None:
     if ctypes.CDLL(None, use_errno=True).ptrace(ctypes.c_long(request), ctypes.c_long(thread), None, None) != 0:
         raise OSError(ctypes.get_errno(), "ptrace")
+
+
+def _stop_in_its_sleep(server: Server, thread: int) -> bool:
+    """A thread that stops at any instruction may hold a lock, as of the allocator, which no blocking call would keep."""
+    call = Path(f"/proc/{server.pid}/task/{thread}/syscall")
+    before = call.read_text()
+    if not before[0].isdigit():
+        return False
+    _ptrace(INTERRUPT, thread)
+    os.waitpid(thread, ANY_THREAD)
+    if call.read_text() == before:
+        return True
+    _ptrace(CONTINUE, thread)
+    return False
 
 
 @contextlib.contextmanager
@@ -28,6 +42,5 @@ def hung_reactors(server: Server) -> Iterator[None]:
         for thread in drivers:
             _ptrace(SEIZE, thread)
             held.callback(_ptrace, DETACH, thread)
-            _ptrace(INTERRUPT, thread)
-            os.waitpid(thread, ANY_THREAD)
+            wait_until(lambda thread=thread: _stop_in_its_sleep(server, thread), "a driver that sleeps")
         yield
