@@ -450,6 +450,7 @@ void slot_core::set_offline(const error& why) {
   invariant(stream_.actor_id == 0);
   set_state(slot_state::offline);
   stream_.offline = why.context;
+  stream_.was_offline = true;
   stream_.is_unsupported = why.code == errc::unsupported;
   note("is offline: " + why.context);
 }

@@ -49,6 +49,7 @@ struct local_stream {
   std::uint64_t actor_id = 0;  // 0: it has no actor
   std::string offline;         // the reason
   bool is_unsupported = false; // offline, since a later release has written it
+  bool was_offline = false;    // at any time since the start
   bool is_listed = false;      // the catalog of the cluster has named it since the start
   bool is_sound = false;       // see group_setup; only for its first start
   std::string last_error;

@@ -23,7 +23,7 @@ observe::stream_status status_of(const stream_entry& stream) {
   out.last_error = stream.last_error;
   out.restarts = stream.restarts.total();
   out.is_replicated = stream.meta.group != 0;
-  if (out.is_replicated && out.restarts > 0
+  if (out.is_replicated && (out.restarts > 0 || stream.was_offline)
       && (stream.state == slot_state::closed || stream.state == slot_state::opening)) {
     out.replica_trouble = "replica is restarting";
     return out;
