@@ -41,9 +41,14 @@ class ImportOnEachServer(ReplicaCase):
     before: dict[str, Any]
 
     def take(self, a: Caller, stream: str, consumer: str, acks: int, open_acks: int = 0) -> None:
-        for n in range(acks + open_acks):
+        def pull() -> str:
+            """A new consumer of nats-server may have no responders yet."""
             a.c.send(pub(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer}", "1", "pulled"))
-            reply = a.c.read_op().split()[3].decode()
+            word = a.c.read_op().split()[3].decode()
+            return word if word.startswith("$JS.ACK.") else ""
+
+        for n in range(acks + open_acks):
+            reply = wait_until(pull, f"a message of {consumer}")
             if n < acks:
                 a.ask(reply, "+ACK")
 
