@@ -1,6 +1,7 @@
 // Acks that a worker's server repeats to the next leader, under virtual time.
 #include <string>
 
+#include "storage/files/memory_file_system.hpp"
 #include "test/actors/fixtures/consumer_bench.hpp"
 #include "test/catch.hpp"
 
@@ -98,13 +99,30 @@ TEST_CASE_METHOD(repeating_worker, "repeated acks: none counts after a reset or 
   }
   REQUIRE(pull("1") == numbers{1});
   REQUIRE(acks.at(1) == subject);
+  publish();
+  REQUIRE(pull("1") == numbers{2});
   reopen();
+  after(1s);
+  sent_at = now; // as the clock of another leader may see it
+  repeat("+ACK");
+  CHECK(pending() == 2);
+  subject = acks.at(2); // no earlier delivery has had it
   repeat("+ACK");
   CHECK(pending() == 1);
-  after(1s);
-  sent_at = now;
-  repeat("+ACK");
-  CHECK(pending() == 0);
+}
+
+TEST_CASE("repeated acks: after a leader that keeps no fences, all messages so far are fenced") {
+  storage::stored_consumer entry{storage::consumer_number{1}, ">active", "", 0, {}};
+  storage::memory_file_system files;
+  REQUIRE(files.make_directory("/s"));
+  const auto log = storage::consumer_log::open(files, "/s", stream_seq{7});
+  REQUIRE(log);
+  CHECK(activity_log(log->get(), {}, stream_seq{7}).fence("C") == stream_seq{});
+  entry.number = (*log)->create(entry.name, "", 0);
+  activity_log fences(log->get(), {&entry, 1}, stream_seq{7});
+  fences.raise_fence("C", stream_seq{9});
+  CHECK(fences.fence("C") == stream_seq{9});
+  CHECK(fences.fence("D") == stream_seq{7});
 }
 
 } // namespace troupe::jetstream

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "protocol/compress/crc32c.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -14,10 +16,16 @@ stream_seq activity_key(storage::consumer_number of, activity what) {
   return stream_seq{2 * value(of) + static_cast<std::uint64_t>(what)};
 }
 
+/// The fence of all names. It is 0, unless release 0.2.0 has led: that keeps none, and drops them.
+constexpr stream_seq common_fence_key{std::uint64_t{1} << 40};
+
+/// Names share a few fences, so that removed consumers leave nothing behind that grows.
+stream_seq fence_key(std::string_view name) { return common_fence_key + 1 + crc32c(name) % 64; }
+
 } // namespace
 
 activity_log::activity_log(storage::consumer_log* log,
-                           std::span<const storage::stored_consumer> stored)
+                           std::span<const storage::stored_consumer> stored, stream_seq last)
     : log_(log) {
   const auto own = std::ranges::find(stored, activity_entry_name, &storage::stored_consumer::name);
   if (own == stored.end()) return;
@@ -29,9 +37,17 @@ activity_log::activity_log(storage::consumer_log* log,
       created[value(one.number)] = one.created;
   for (const storage::pending_message& m : own->state.pending) {
     const auto consumer = created.find(value(m.stream) / 2);
-    if (consumer != created.end() && m.time >= consumer->second) times_[m.stream] = m.time;
+    if (m.stream >= common_fence_key) fences_[m.stream] = stream_seq{value(m.consumer) - 1};
+    else if (consumer != created.end() && m.time >= consumer->second) times_[m.stream] = m.time;
     else if (log_ != nullptr) log_->acked(entry_, m.stream);
   }
+  if (log_ != nullptr && !fences_.contains(common_fence_key)) write_fence(common_fence_key, last);
+}
+
+void activity_log::create_entry() {
+  if (entry_ != storage::consumer_number{}) return;
+  entry_ = log_->create(activity_entry_name, "", 0);
+  write_fence(common_fence_key, {});
 }
 
 std::int64_t activity_log::last(storage::consumer_number of, activity what) const {
@@ -40,7 +56,7 @@ std::int64_t activity_log::last(storage::consumer_number of, activity what) cons
 }
 
 void activity_log::write(storage::consumer_number of, activity what, std::int64_t now) {
-  if (entry_ == storage::consumer_number{}) entry_ = log_->create(activity_entry_name, "", 0);
+  create_entry();
   times_[activity_key(of, what)] = now;
   log_->delivered(entry_, activity_key(of, what), storage::consumer_seq{1}, now, 1);
 }
@@ -58,6 +74,25 @@ std::uint64_t activity_log::resets() const {
 
 void activity_log::count_reset() {
   if (log_ != nullptr) write({}, activity::ack, last({}, activity::ack) + time_of_one_reset);
+}
+
+stream_seq activity_log::fence(std::string_view name) const {
+  stream_seq highest{};
+  for (const stream_seq key : {common_fence_key, fence_key(name)})
+    if (const auto at = fences_.find(key); at != fences_.end())
+      highest = std::max(highest, at->second);
+  return highest;
+}
+
+void activity_log::raise_fence(std::string_view name, stream_seq delivered) {
+  if (log_ == nullptr || delivered <= fence(name)) return;
+  create_entry();
+  write_fence(fence_key(name), delivered);
+}
+
+void activity_log::write_fence(stream_seq key, stream_seq fence) {
+  fences_[key] = fence;
+  log_->delivered(entry_, key, storage::consumer_seq{value(fence) + 1}, 0, 1);
 }
 
 sequence_info shown_position(const storage::consumer_position& at, std::int64_t time) {

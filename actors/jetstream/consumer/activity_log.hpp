@@ -1,12 +1,16 @@
 // Keeps the times of each consumer's last delivery and last ack for the next leader, as pending
 // messages of the pseudo-consumer `>active`. Releases that do not know it carry it along.
 //
+// It also keeps the *fences*: a consumer that is reset or created again repeats its ack subjects,
+// up to the highest sequence that was delivered under its name before.
+//
 // Pure; wall times. Owned by the stream's reactor.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <span>
+#include <string_view>
 
 #include "protocol/jetstream/consumer_info.hpp"
 #include "storage/consumer_log.hpp"
@@ -19,8 +23,10 @@ class activity_log {
 public:
   /// Keeps nothing.
   activity_log() = default;
-  /// `stored` is the content of the log. Without `log` it only reads.
-  activity_log(storage::consumer_log* log, std::span<const storage::stored_consumer> stored);
+  /// `stored` is the content of the log, and `last` the stream's last sequence. Without `log` it
+  /// only reads.
+  activity_log(storage::consumer_log* log, std::span<const storage::stored_consumer> stored,
+               stream_seq last = {});
 
   /// Up to a second early; 0 if it is unknown.
   std::int64_t last(storage::consumer_number of, activity what) const;
@@ -34,13 +40,20 @@ public:
   /// Of all consumers. A reset makes the sequences of deliveries ambiguous.
   std::uint64_t resets() const;
   void count_reset();
+  /// Returns a bound for the sequences that earlier consumers of that name have delivered.
+  stream_seq fence(std::string_view name) const;
+  /// Call it when a consumer is reset or removed.
+  void raise_fence(std::string_view name, stream_seq delivered);
 
 private:
   void write(storage::consumer_number of, activity what, std::int64_t now);
+  void write_fence(stream_seq key, stream_seq fence);
+  void create_entry();
 
   storage::consumer_log* log_ = nullptr;
   storage::consumer_number entry_{}; // 0: the log has none yet
   std::map<stream_seq, std::int64_t> times_;
+  std::map<stream_seq, stream_seq> fences_; // by their keys
 };
 
 /// For an info. `time` is 0 if it is unknown.

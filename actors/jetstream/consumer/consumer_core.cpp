@@ -258,9 +258,14 @@ bool consumer_core::may_be_newer_than_ack(const message& pending, const ack_subj
   // A message that was held for its key has the consumer sequence of that time.
   const bool is_other_delivery =
       about.deliveries == 1 && !order_ && about.consumer_seq != value(pending.consumer);
-  // The time of a reset is not stored, but each pending message was delivered after it.
-  return is_other_delivery || about.deliveries > pending.deliveries || created_ > sent_at
-         || (host_.activities.resets() > 0 && host_.clock.wall(pending.time) > sent_at);
+  // A stream keeps no fences before it is replicated.
+  return is_other_delivery || about.deliveries > pending.deliveries
+         || pending.stream <= host_.activities.fence(name_) || created_ > sent_at;
+}
+
+void consumer_core::fence_deliveries() {
+  if (config_.ack != ack_policy::none && ledger_.delivered().consumer != storage::consumer_seq{})
+    host_.activities.raise_fence(name_, ledger_.delivered().stream);
 }
 
 ack_outcome consumer_core::on_repeated_ack(std::string_view subject, std::string_view body,
@@ -381,6 +386,7 @@ void consumer_core::update(consumer_config config, std::int64_t now) {
 }
 
 void consumer_core::reset(stream_seq from) {
+  fence_deliveries();
   ledger_.reset(from - 1);
   host_.activities.count_reset();
   host_.exclusions.forget(name_);
@@ -401,6 +407,7 @@ void consumer_core::unpin(std::string_view reason, std::int64_t now) {
 }
 
 void consumer_core::on_deleted(std::int64_t now) {
+  fence_deliveries();
   if (log_ != nullptr) log_->remove(number_);
   host_.activities.forget(number_);
   pulls_.end_all(pull_statuses::consumer_deleted);

@@ -224,6 +224,8 @@ private:
   /// the ack. Both make the consumer use the ack's subject again.
   bool may_be_newer_than_ack(const message& pending, const ack_subject& about,
                              std::int64_t sent_at) const;
+  /// Call it before its ack subjects can recur.
+  void fence_deliveries();
   /// `alone`: without the earlier messages, whatever the policy is.
   void acknowledge(stream_seq seq, std::int64_t now, bool alone = false);
   bool is_exhausted(const message& m) const;

@@ -210,6 +210,7 @@ bool consumer_set::remove(std::string_view name) {
     erase(*consumer);
   } else if (const auto at = offline_.find(name); at != offline_.end()) {
     if (log_ != nullptr) log_->remove(at->second.stored.number);
+    host_.activities.raise_fence(name, at->second.stored.state.delivered.stream);
     failures_.erase(at->first);
     host_.exclusions.forget(name);
     if (watcher_ != nullptr) watcher_->on_changed(at->first);

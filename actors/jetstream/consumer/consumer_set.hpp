@@ -101,7 +101,7 @@ public:
 
   /// For a replicated stream, before `load`: with all entries of its log.
   void keep_activities(std::span<const storage::stored_consumer> stored) {
-    host_.activities = activity_log(log_, stored);
+    host_.activities = activity_log(log_, stored, stream_.store().totals().last);
   }
   /// The same for any stream.
   void load_redrives(std::span<const storage::stored_consumer> stored) {
