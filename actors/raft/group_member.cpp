@@ -242,6 +242,17 @@ void group_member::rewind() {
   wake_soon();
 }
 
+std::vector<log_entry> group_member::unlogged_commands() const {
+  std::vector<log_entry> out;
+  if (has_log() || is_receiving()) return out;
+  for (log_index at = last_checkpoint().at.index + 1; at <= last().index; at = at + 1) {
+    const log_entry* entry = core_.log().tail().find(at);
+    if (entry == nullptr) break;
+    if (entry->kind == entry_kind::command) out.push_back(*entry);
+  }
+  return out;
+}
+
 void group_member::checkpoint(log_position durable, std::string state, bool forgets) {
   core_.checkpoint(durable, std::move(state), forgets);
   wake_soon();

@@ -129,6 +129,8 @@ public:
   /// The owner has lost its state behind the last checkpoint: commands follow from there again.
   /// A member without a log goes back to `durable`, which it has kept the entries for.
   void rewind();
+  /// Returns the commands behind the checkpoint, committed or not, if only memory has them.
+  std::vector<log_entry> unlogged_commands() const;
   /// The owner's files are durable up to `durable`, which is at most `writable`. Each start and
   /// each `rewind` goes on from there, with `state` as `checkpoint_state`. `forgets`: see
   /// log_write.

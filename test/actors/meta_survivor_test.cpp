@@ -122,14 +122,12 @@ TEST_CASE("survivors: of three, only a memory stream goes on, and only without o
   }
 }
 
-TEST_CASE("survivors: a memory stream of two goes on only after a removal, and warns") {
+TEST_CASE("survivors: a memory stream of two goes on like a file stream") {
   bereaved_cluster f(3, 2, R"(,"storage":"memory")");
   REQUIRE(f.update("S", R"(,"storage":"memory","num_replicas":1)") == 0);
   f.answer(1, nodes({1, 2}));
-  CHECK(f.waits());
-  f.remove_server("n2");
   CHECK(f.plan().call.streams.size() == 1);
-  CHECK(f.plan().lossy.contains(f.stream("S").id));
+  CHECK(f.plan().lossy.empty());
 }
 
 // Node 2 may return with that catalog after the proof, demote node 1, and confirm messages alone.

@@ -17,10 +17,10 @@ class Survivors(MemberCase):
     def remove(self, node: Node) -> None:
         self.assertTrue(self.system.insist("$JS.API.SERVER.REMOVE", {"peer": node.name})["success"])
 
-    def begin_pair(self) -> list[Node]:
+    def begin_pair(self, storage: str = "file") -> list[Node]:
         """S is on n0 and n1. Its leader n1 dies right after a PubAck."""
         nodes = self.begin(PINNED, PINNED, "")
-        self.stream("S", 2, placement={"tags": ["pinned"]})
+        self.stream("S", 2, storage=storage, placement={"tags": ["pinned"]})
         self.config = self.update(placement=None)["config"]
         self.lead(nodes[1])
         self.fill(20)
@@ -41,6 +41,13 @@ class Survivors(MemberCase):
         self.assertEqual(os.listdir(nodes[2].store + "/troupe/quarantine"), [])
         nodes[1].start()
         nodes[1].server.wait_log("JetStream being DISABLED")
+
+    def test_one_of_two_in_memory_keeps_what_it_has_acked_and_not_applied(self) -> None:
+        self.remove(self.begin_pair("memory")[1])
+        self.await_line("goes on from the replica of n0, which has all confirmed messages")
+        self.assertEqual(self.settled(2), {"n0", "n2"})
+        self.fill(1)
+        self.assertEqual(self.a.bodies(), self.acked)
 
     def test_one_of_two_goes_on_after_scaling_to_one(self) -> None:
         self.begin_pair()

@@ -119,8 +119,10 @@ void assigned_streams::on_files_done(const order_result_ptr& done) {
 /// A crash may come between the removal of a stream and the drop of its group.
 void assigned_streams::drop_leftover_groups(const apply_plan& plan) {
   std::set<std::uint64_t> kept{value(raft::meta_group)};
+  const raft::node_id self = parts_.tools->cluster->self;
   for (const assignment_ptr& stream : plan.streams)
-    kept.insert(stream->group());
+    if (has_node(stream->peers, self) || has_node(stream->moves.leaving, self))
+      kept.insert(stream->group());
   for (const storage::stream_meta& meta : parts_.storage->directory->streams())
     kept.insert(meta.group);
   for (const raft::group_id group : std::exchange(logged_groups_, {})) {

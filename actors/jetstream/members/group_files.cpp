@@ -117,24 +117,28 @@ result<void> group_files::apply_log(raft::log_writer& log, raft::group_id group)
   // The entries of a replica that awaits a transfer do not continue its files.
   if (!stored.checkpoint || stored.checkpoint->is_receiving || hole_ == storage::hole_kind::all)
     return {};
-  storage::replica_files replica(*store_, *consumers_);
-  const storage::apply_listener listener = listener_of_ids(store_->ids());
   const raft::log_index last = stored.before_entries.index + stored.entries.size();
   if (auto ok = accept_losses(*stored.checkpoint, last); !ok) return ok;
   for (raft::log_index done = stored.checkpoint->at.index; done < last;) {
     const auto entries = read_entries_here(log, group, done + 1);
     if (!entries) return entries.error();
-    for (const raft::log_entry& entry : *entries) {
-      if (entry.kind == raft::entry_kind::command && entry.body) {
-        const auto missing = replica.apply(entry.at, *entry.body, false, listener);
-        if (!missing) return missing.error();
-        invariant(!*missing); // this store is not paged
-      }
-      done = entry.at.index;
-    }
-    if (auto ok = write(); !ok) return ok;
+    if (auto ok = apply(*entries); !ok) return ok;
+    if (!entries->empty()) done = entries->back().at.index;
   }
   return {};
+}
+
+result<void> group_files::apply(std::span<const raft::log_entry> entries) {
+  if (entries.empty() || hole_ == storage::hole_kind::all) return {};
+  storage::replica_files replica(*store_, *consumers_);
+  const storage::apply_listener listener = listener_of_ids(store_->ids());
+  for (const raft::log_entry& entry : entries) {
+    if (entry.kind != raft::entry_kind::command || !entry.body) continue;
+    const auto missing = replica.apply(entry.at, *entry.body, false, listener);
+    if (!missing) return missing.error();
+    invariant(!*missing); // this store is not paged
+  }
+  return write();
 }
 
 result<void> group_files::replace_consumers(raft::log_position at,

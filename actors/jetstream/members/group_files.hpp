@@ -7,6 +7,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <span>
 
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/raft/log_writer.hpp"
@@ -26,6 +27,8 @@ public:
   /// Applies all entries that the node's log has beyond the files. Only for the sole voter of a
   /// group, or for the survivor of a rescue: some may not be committed.
   result<void> apply_log(raft::log_writer& log, raft::group_id group);
+  /// The same for entries that a memory replica has left behind.
+  result<void> apply(std::span<const raft::log_entry> entries);
   /// Once `meta` has no group: drops the entries of `consumers.log` that only a group needs.
   result<void> leave_group();
   /// Marks both files with an entry that no log has, so that each other replica takes a transfer.

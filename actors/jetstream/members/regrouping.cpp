@@ -60,6 +60,9 @@ result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& me
       if (auto ok = parts.storage->watch->add_empty_start(meta, place->store.directory); !ok)
         return ok;
     if (auto ok = files->apply_log(*cluster.log, old); !ok) return ok;
+    if (carried.legacy.commands)
+      if (auto ok = files->apply(*carried.legacy.commands); !ok) return ok;
+    carried.legacy.commands.reset();
     if (auto ok = store_group(parts, meta, 0, {}); !ok) return ok;
     carried.legacy.consumers.reset(); // a group has logged them all
     if (auto ok = files->leave_group(); !ok) return ok;

@@ -59,9 +59,9 @@ survival_plan plan_survival(const meta_catalog& catalog, std::span<const assignm
     const std::vector<raft::node_id>& voters = best.settled_voters;
     if (!best.is_whole || !has_node(voters, *survivor)) continue;
     const stream_version version{stream.account, stream.name, stream.version};
-    const bool is_in_memory =
-        outline_stream_config(stream.name, stream.config).storage == storage_type::memory;
     if (voters.size() != 2) {
+      const bool is_in_memory =
+          outline_stream_config(stream.name, stream.config).storage == storage_type::memory;
       if (!is_in_memory || !lacks_only_removed_voters(catalog, voters, replicas)) continue;
       out.call.streams.push_back({version, *survivor});
       out.lossy.insert(stream.id);
@@ -69,17 +69,12 @@ survival_plan plan_survival(const meta_catalog& catalog, std::span<const assignm
     }
     const raft::node_id other = voters.front() == *survivor ? voters.back() : voters.front();
     if (!is_given_up(stream, other, absent) || !has_node(stream.steady, *survivor)) continue;
-    // Only a removed server is worth the target of a move, or the entries that a replica without a
-    // log has not applied when its group ends.
-    if ((is_in_memory || stream.moves.change.kind == change_kind::move) && !catalog.is_gone(other))
-      continue;
+    // Only a removed server is worth the target of a move.
+    if (stream.moves.change.kind == change_kind::move && !catalog.is_gone(other)) continue;
     // Two further replicas could become a majority before they hear that they are to be deleted.
-    if (stream.peers.size() == 3) {
-      out.call.pairs.push_back({version, *survivor, other});
-    } else if (stream.peers.size() == 2 && stream.moves.leaving.empty()) {
+    if (stream.peers.size() == 3) out.call.pairs.push_back({version, *survivor, other});
+    else if (stream.peers.size() == 2 && stream.moves.leaving.empty())
       out.call.streams.push_back({version, *survivor});
-      if (is_in_memory) out.lossy.insert(stream.id);
-    }
   }
   return out;
 }

@@ -71,7 +71,14 @@ void survivor_watch::decide() {
   const survival_plan plan =
       plan_survival(meta_->catalog(), streams_, absent_nodes(), earlier_, latest_);
   if (plan.call.streams.empty() && plan.call.pairs.empty()) return;
-  const auto report = [this, lossy = plan.lossy](const call_reply& reply) {
+  std::vector<assignment_ptr> at_risk;
+  for (const assignment_ptr& stream : streams_)
+    if (plan.lossy.contains(stream->id)) at_risk.push_back(stream);
+  const auto report = [this, lossy = plan.lossy, at_risk](const call_reply& reply) {
+    if (reply.outcome == call_outcome::unknown) // the rescue may still be committed
+      for (const assignment_ptr& stream : at_risk)
+        report_possible_loss(stream->account, stream->name,
+                             "may go on without a server that is down");
     for (const stream_assignment& stream : reply.streams) {
       const std::string how =
           "goes on from the replica of " + name_list(stream.peers, context_.tools);

@@ -128,6 +128,7 @@ void stream_actor::change(const change_stream& what) {
 }
 
 void stream_actor::bequeath(stream_legacy& out) {
+  out.commands = commands_of_successor_ = std::make_shared<std::vector<raft::log_entry>>();
   consumer_set* consumers = service_.consumers();
   const bool is_flushed = core_->awaits_resident_store() && core_->is_on_hold();
   if (consumers == nullptr || !(life_.is_sound() || is_flushed)) return;
@@ -172,6 +173,8 @@ void stream_actor::release_files() {
   observer_->update(nullptr);
   service_.snapshots().end_all();
   service_.release();
+  if (const auto to = std::exchange(commands_of_successor_, {}); to && role_)
+    *to = role_->unlogged_commands();
   role_.reset();
   upkeep_.reset();
   commits_.reset();

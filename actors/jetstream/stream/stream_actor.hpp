@@ -136,6 +136,7 @@ private:
   std::uint64_t report_turn_ = 0; // the last that has advanced one
   bool fetches_first_time_ = false;
   std::shared_ptr<carried_ids> ids_of_successor_; // takes the table at the end
+  std::shared_ptr<std::vector<raft::log_entry>> commands_of_successor_;
   std::optional<caf::typed_response_promise<order_done>> finishing_;
 };
 

@@ -100,6 +100,8 @@ public:
   virtual bool has_finished() const { return true; }
   /// The files can be written to the end.
   virtual bool may_flush() const { return true; }
+  /// Returns the commands that the files may lack, and that no log keeps. Some may be uncommitted.
+  virtual std::vector<raft::log_entry> unlogged_commands() const { return {}; }
 
   // Reports.
 

@@ -87,6 +87,8 @@ struct stream_legacy {
   staged_batches batches{};
   std::vector<carried_pull> pulls{};
   std::shared_ptr<carried_publishers> publishers{};
+  /// See `stream_role::unlogged_commands`. Filled when the stream's actor ends.
+  std::shared_ptr<std::vector<raft::log_entry>> commands{};
 };
 
 struct stream_setup {
