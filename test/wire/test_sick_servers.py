@@ -148,6 +148,19 @@ class HangingDisk(ReplicaCase):
         self.cluster.await_health()
         self.assertEqual(readiness(sick), 200)
 
+    def test_a_memory_stream_of_two_keeps_its_sick_leader(self) -> None:
+        self.begin()
+        sick = self.stream(replicas=2, storage="memory")
+        self.await_current()
+        a = self.at(self.others(sick)[0])
+        self.order(sick, "--hang")
+        try:
+            wait_until(lambda: a.store("s.a") and readiness(sick) == 503, "a bad readiness probe", 15)
+            wait_until(lambda: a.store("s.a") and "stuck_job" in sick.problems(), "the report of its disk", 30)
+            self.assertEqual(self.group()["leader"], sick.name)
+        finally:
+            self.order(sick, "--release")
+
     def test_memory_streams_need_no_disk(self) -> None:
         nodes = self.begin()
         leader = self.stream(storage="memory")

@@ -506,6 +506,14 @@ void stream_replica::consider_handover() {
   if (own == raft::reluctance::full_disk && files_ && !room_.is_disk_full()
       && !room_.decided().hands_over() && !tools_.is_leaving())
     own = raft::reluctance::none;
+  // A successor needs synced votes from a majority, while this term needs no disk.
+  if (own == raft::reluctance::slow_disk && !member_.has_log() && port_.has_sick_disk()) {
+    const auto can_vote = [this](const raft::peer_status& peer) {
+      return peer.is_voter && peer.is_following && port_.is_up(peer.node);
+    };
+    if (2 * std::ranges::count_if(peers, can_vote) <= std::ssize(member_.members().voters))
+      own = raft::reluctance::none;
+  }
   if (handover_.choose({peers, own, leader_.has_value(), is_whole(), is_finishing_}, now()))
     log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
               tools_.name_of(*handover_.successor()),
