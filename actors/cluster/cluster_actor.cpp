@@ -182,7 +182,7 @@ void cluster_actor::listen_for_beats() {
     return peer.is != observe::jetstream_peer::relation::nats_server;
   };
   if (std::ranges::any_of(parts_.roster->census()->jetstream_peers, sends_beats))
-    beats_.start(topology_.self().cluster);
+    beats_.start(topology_.self().server_id, topology_.self().cluster);
 }
 
 /// A client at nats-server would read the old state of moved streams. That outlasts the option, so

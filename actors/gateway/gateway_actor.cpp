@@ -177,7 +177,8 @@ void gateway_actor::suspect_links() {
   for (auto& [id, link] : links_.all()) {
     if (!link.is_admitted || !link.is_outbound) continue;
     const raft::silent_server* const server = raft::find_silent(silent_, link.remote->server_name);
-    const bool is_suspected = server != nullptr && server->has_heard_neighbour;
+    const bool is_suspected = server != nullptr && server->has_heard_neighbour
+                              && (link.is_suspected || !server->has_lost_route);
     if (std::exchange(link.is_suspected, is_suspected) != is_suspected)
       links_.tell(id, suspect_gateway{is_suspected});
   }

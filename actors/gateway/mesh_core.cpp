@@ -276,10 +276,10 @@ void mesh_core::dial_next(remote_cluster& remote, nanos now) {
   }
   remote.due = nanos::max();
   if (remote.untried.empty()) return;
-  const auto avoided = std::ranges::stable_partition(remote.untried, [&](const route_address& one) {
-    return !remote.avoided.contains(one.address);
-  });
-  const size_t wanted = remote.untried.size() - avoided.size();
+  const auto avoided = std::stable_partition(
+      remote.untried.begin(), remote.untried.end(),
+      [&](const route_address& one) { return !remote.avoided.contains(one.address); });
+  const auto wanted = static_cast<size_t>(avoided - remote.untried.begin());
   std::swap(remote.untried[port_.random(wanted > 0 ? wanted : remote.untried.size())],
             remote.untried.back());
   route_address to = std::move(remote.untried.back());

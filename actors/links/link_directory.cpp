@@ -132,8 +132,9 @@ void link_directory::for_each_shard(const remote_server& server,
 
 /// A leaf node's name is its own choice, and need not be unique.
 void link_directory::mark_if_silent(server_link& link) const {
-  link.is_silent_ = !is_leaf_connection(link.role().kind)
-                    && raft::find_silent(*silent_, link.role().name) != nullptr;
+  const raft::silent_server* const server = raft::find_silent(*silent_, link.role().name);
+  link.is_silent_ = !is_leaf_connection(link.role().kind) && server != nullptr
+                    && (link.is_silent_ || !server->has_lost_route);
 }
 
 void link_directory::set_silent(routing::silent_servers_ptr all) {

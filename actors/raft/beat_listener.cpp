@@ -2,10 +2,12 @@
 
 namespace troupe::raft {
 
-void beat_listener::start(const std::string& cluster) {
+void beat_listener::start(std::string_view server_id, const std::string& cluster) {
   if (!network_.setup.system_account) return;
   if (!core_) {
     bus_.subscribe(beat_filter());
+    // Peers answer a new presence with a beat. One that was never heard cannot be missed.
+    bus_.subscribe(presence_subject(node_id_of(server_id)));
     core_.emplace(beat{}, liveness_role::listener);
     home_.timers().arm(timer_, home_.now() + liveness_core::tick);
   }

@@ -24,7 +24,7 @@ public:
         timer_([](void* self, nanos) { static_cast<beat_listener*>(self)->on_tick(); }, this) {}
 
   /// Begins to listen, unless it does so already. `cluster` is the name of this server's cluster.
-  void start(const std::string& cluster);
+  void start(std::string_view server_id, const std::string& cluster);
   /// Ends the subscription, and withdraws the verdict.
   void stop();
 

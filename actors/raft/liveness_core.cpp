@@ -61,12 +61,14 @@ bool liveness_core::stands_aside() const {
 silent_servers liveness_core::silent_peers() const {
   silent_servers all;
   for (const auto& [id, known] : peers_) {
-    if (!known.was_reachable || known.has_left || known.state.is_reachable()) continue;
+    if (!(known.was_reachable || known.was_cut_off) || known.has_left || known.state.is_reachable())
+      continue;
     const auto is_heard_neighbour = [of = &known](const auto& other) {
       return &other.second != of && other.second.is_heard
              && other.second.state.facts.cluster == of->state.facts.cluster;
     };
-    all.push_back({id, known.state.facts.name, std::ranges::any_of(peers_, is_heard_neighbour)});
+    all.push_back({id, known.state.facts.name, std::ranges::any_of(peers_, is_heard_neighbour),
+                   known.was_cut_off});
   }
   return all;
 }
@@ -139,8 +141,12 @@ void liveness_core::on_route(node_id node, bool has_route) {
   const auto at = peers_.find(node);
   if (at == peers_.end() || std::exchange(at->second.has_route, has_route) == has_route) return;
   // The next route may lead to another process: only a beat brings the peer up again.
-  if (!has_route) at->second.is_heard = at->second.hears_us = false;
-  judge(at->second);
+  peer& known = at->second;
+  if (!has_route) {
+    known.was_cut_off |= known.was_reachable && !known.state.is_reachable();
+    known.is_heard = known.hears_us = false;
+  }
+  judge(known);
 }
 
 void liveness_core::on_tick() {
@@ -180,6 +186,7 @@ void liveness_core::judge(peer& known) {
     effects_.has_changed = true;
   known.was_reachable =
       known.has_route && !is_too_old && (known.was_reachable || is_up || has_sick_disk);
+  if (known.was_reachable) known.was_cut_off = false;
   if (std::exchange(known.state.is_up, is_up) == is_up) return;
   effects_.has_changed = true;
   effects_.changes.push_back({known.state.facts.name, status});

@@ -69,6 +69,7 @@ public:
     bool is_heard = false, has_route = false, hears_us = false, is_fit = false, has_left = false;
     bool has_sick_disk = false;
     bool was_reachable = false; // over its present route
+    bool was_cut_off = false;   // it was silent when its last route closed
   };
 
   /// `own`: this node's first beat, which hears nobody.

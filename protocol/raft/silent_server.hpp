@@ -18,6 +18,9 @@ struct silent_server {
   std::string name;
   /// Another server of its cluster is heard, so the fault is not the line to that cluster.
   bool has_heard_neighbour = false;
+  /// The route of its beats has closed since. Its older links are still silent, but a new one is
+  /// not: that may lead to another process, which sends no beats.
+  bool has_lost_route = false;
 
   bool operator==(const silent_server&) const = default;
 };

@@ -97,7 +97,7 @@ TEST_CASE("liveness: a peer is down when it is unfit, does not hear, or has left
   CHECK(left.peer().is_up);
 }
 
-TEST_CASE("liveness: a peer is silent for routing only while its route is open", "[raft]") {
+TEST_CASE("liveness: a peer stays silent for routing when its route closes", "[raft]") {
   watching_node here;
   CHECK(here.core.silent_peers().empty());
   here.ticks(7);
@@ -111,6 +111,11 @@ TEST_CASE("liveness: a peer is silent for routing only while its route is open",
   CHECK(here.core.silent_peers().size() == 1);
   here.core.on_route(beating_node, false);
   here.core.on_route(beating_node, true);
+  CHECK(here.core.silent_peers().at(0).has_lost_route);
+  here.theirs.hears = {here.core.own().start};
+  here.hear();
+  CHECK(here.core.silent_peers().empty());
+  here.core.on_route(beating_node, false); // as after a kill
   CHECK(here.core.silent_peers().empty());
 }
 
