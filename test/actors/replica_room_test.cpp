@@ -41,10 +41,11 @@ struct replica_at_limit {
       if (full_followers-- > 0) peer.reluctant = raft::reluctance::full_disk;
     }
     core.on_turn(budget, leader, now);
-    return core.lead(peers);
+    return core.lead(peers, has_backlog);
   }
 
   room_core core;
+  bool has_backlog = false;
   node_budget budget{.limit = 16 * room_mib, .limit_room = -2 * room_mib};
   raft::leader_progress leader{raft::term_number{1}, raft::log_index{9}, raft::log_index{9}};
   room_core::follower_view view{.own_bytes = 18 * room_mib, .leader_bytes = 30 * room_mib};
@@ -162,6 +163,16 @@ TEST_CASE_METHOD(replica_at_limit, "room: publishes wait a second for a successo
   SECTION("the handover does not begin") { lead(6s, 0); }
   SECTION("a follower gets full too") { lead(5600ms, 1); }
   SECTION("it has ceased to lead") { follow(5600ms); }
+  CHECK_FALSE(core.awaits_successor());
+}
+
+TEST_CASE_METHOD(replica_at_limit, "room: a trickle of removals does not prolong that wait") {
+  has_backlog = true;
+  for (auto now = 0ms; now <= 1s; now += 100ms) {
+    budget.limit_room = now.count() % 200 == 0 ? -1 : 1;
+    lead(now, 0);
+  }
+  CHECK(core.hands_over());
   CHECK_FALSE(core.awaits_successor());
 }
 

@@ -100,7 +100,7 @@ void replica_room::follow(bool has_failed) {
 }
 
 void replica_room::lead() {
-  const std::optional<nanos> span = core_.lead(member_.peers());
+  const std::optional<nanos> span = core_.lead(member_.peers(), s_.service.has_waiting_publishes());
   if (!span) return;
   log::warn("{}: this replica resigns, since a majority has no room for its last messages. Nobody "
             "has got a PubAck for them, and the next leader may drop them",

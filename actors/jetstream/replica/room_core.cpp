@@ -124,7 +124,8 @@ bool room_core::follow(const follower_view& in) {
 
 // Leading.
 
-std::optional<room_core::nanos> room_core::lead(std::span<const raft::peer_status> peers) {
+std::optional<room_core::nanos> room_core::lead(std::span<const raft::peer_status> peers,
+                                                bool has_backlog) {
   blocked_since_.reset();
   overdraws_ = false;
   const voter_rooms voters = count_rooms(peers);
@@ -132,7 +133,8 @@ std::optional<room_core::nanos> room_core::lead(std::span<const raft::peer_statu
   is_quorum_full_ = lacks_room_for_quorum(peers) && !is_near_limit_
                     && (!relieved_since_ || has_lasted(relieved_since_, room_reports_settle));
   const bool has_successors = 2 * voters.with_room > voters.all;
-  track_since(outdone_since_, budget_.is_exceeded() && has_successors, now_);
+  const bool is_full = budget_.is_exceeded() || (has_backlog && is_near_limit_);
+  track_since(outdone_since_, is_full && has_successors, now_);
   hands_over_ = has_lasted(outdone_since_, room_handover_delay);
   awaits_successor_ = has_successors && !has_lasted(outdone_since_, max_wait_for_room);
   if (2 * voters.full <= voters.all || !has_lasted(stalled_since_, abstain_after_stall))

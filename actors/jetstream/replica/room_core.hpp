@@ -60,7 +60,8 @@ public:
   // Leading.
 
   /// Returns for how long it has to resign, so that its followers drop what they cannot store.
-  std::optional<nanos> lead(std::span<const raft::peer_status> peers);
+  /// `has_backlog`: publishes wait, and will take any room that removals have freed.
+  std::optional<nanos> lead(std::span<const raft::peer_status> peers, bool has_backlog);
   bool is_quorum_full() const { return is_quorum_full_; }
   /// Its node is at the limit, and a successor could take messages.
   bool hands_over() const { return hands_over_; }

@@ -119,6 +119,7 @@ public:
   void give_back_waiting(const std::function<void(const published_message&)>& take) {
     intake_->give_back_waiting(take);
   }
+  bool has_waiting_publishes() const { return intake_ && intake_->has_backlog(); }
   void set_awaits_successor(bool on) {
     if (intake_) intake_->set_awaits_successor(on);
   }
