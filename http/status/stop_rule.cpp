@@ -49,7 +49,7 @@ std::optional<stop_objection> object_to_stop(const hosted_group& group,
   if (!group.report)
     return objection(at_worst, stop_verdict::wait, "has no leader, or its leader does not answer");
   const led_group& led = *group.report;
-  if (!names_server(led.voters, evidence.server)) return std::nullopt;
+  if (!names_server(led.voters, evidence.server) && !led.is_changing) return std::nullopt;
   const remaining_voters others = count_remaining_voters(led, evidence);
   const stop_effect effect = others.current == 0 ? at_worst : stop_effect::no_quorum;
   // The next membership may need this server although the present one does not.

@@ -144,7 +144,9 @@ TEST_CASE("may stop: an unknown or changing group means to wait", "[http]") {
   stop_evidence evidence = hosting("abc", "abc");
   evidence.groups[0].report->is_changing = true;
   CHECK(judged(evidence, every_effect()) == "wait no_quorum");
-  evidence.server = "d"; // a learner
+  evidence.server = "d"; // a learner, which may be promoted while it stops
+  CHECK(judged(evidence) == "wait no_quorum");
+  evidence.groups[0].report->is_changing = false; // an observer
   CHECK(judged(evidence) == "yes");
   evidence.groups[0].report.reset();
   CHECK(judged(evidence, every_effect()) == "wait no_quorum");

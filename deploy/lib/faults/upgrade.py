@@ -197,6 +197,8 @@ def objections_by_jsz(nodes: Upgradable, name: str, gates: Gates) -> list[quorum
         return []
     jsz = quorum.fetch(found, nodes.monitors, is_required=not gates.allow_downtime)
     server = found[name].server
+    if server not in jsz and nodes.monitors[name] and not gates.allow_memory_loss:
+        raise Problem(f"/jsz of {name} does not list its streams")
     groups = quorum.groups_of(server, jsz) if found[name].clustered else []
     lost = [] if gates.allow_memory_loss else quorum.memory_losses(server, jsz)
     short = [text for group in groups if (text := group.objection(server))]
@@ -213,7 +215,7 @@ def objections(nodes: Upgradable, name: str, gates: Gates) -> list[str]:
         if found is None:
             found = objections_by_jsz(nodes, name, gates)
     except Problem as problem:
-        return [] if gates.allow_downtime else [f"a group may lose its majority: {problem}"]
+        return [f"{'a memory stream may be lost' if gates.allow_downtime else 'a group may lose its majority'}: {problem}"]
     return [one.reason for one in found if one.loses_memory or not gates.allow_downtime]
 
 
