@@ -1,6 +1,7 @@
 #include "storage/segment/stream_reader.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "protocol/invariant.hpp"
@@ -27,18 +28,22 @@ struct segment_source {
     };
     const bool may_be_unnamed = !temporary_path.empty();
     auto opened = open_by(may_be_unnamed ? temporary_path : path);
-    if (may_be_unnamed && !opened && opened.error().code == errc::not_found) opened = open_by(path);
+    // Each copy of this segment uses the same temporary name.
+    if (may_be_unnamed
+        && (opened ? when == moment::late && salt_of(**opened) != salt
+                   : opened.error().code == errc::not_found))
+      opened = open_by(path);
     if (!opened) return opened;
-    if (when == moment::late && is_other_segment(**opened))
+    if (when == moment::late && salt_of(**opened).value_or(salt) != salt)
       return error{errc::not_found, "opening " + path + ": another segment has this name"};
     if (is_compressed) *opened = expanding_file(*opened, end, key);
     return opened;
   }
-  bool is_other_segment(file& opened) const {
+  static std::optional<uint64_t> salt_of(file& opened) {
     const auto bytes = read_part(opened, 0, format::header_bytes);
-    if (!bytes) return false;
+    if (!bytes) return std::nullopt;
     const auto header = format::decode_header(*bytes);
-    return header && header->salt != salt;
+    return header ? std::optional<uint64_t>(header->salt) : std::nullopt;
   }
 };
 

@@ -10,11 +10,12 @@ import threading
 import unittest
 from typing import Any
 
-from harness import Server, run_binary
+from harness import Server, pub, run_binary
 from harness.backup import restore, snapshot
 from harness.jetstream import Asker, StreamCase
 from harness.jetstream_cluster import Node
 from harness.lane_case import FLAG, REASON, LaneCase
+from harness.leases import slow_open
 from harness.replica_case import ON, Caller, ReplicaCase
 from harness.status_case import problems
 from test_monitor_login import APP, OPEN, ask, basic, config, letters
@@ -91,6 +92,31 @@ class OneServer(LaneCase, StreamCase):
         self.thrown(lambda: self.await_row(lambda row: row["failures"] or not read()["message"], "a failed read"), S)  # answered after a pause
         self.assertIn("message", read())
         self.assertEqual(len(a.bodies()), 40)
+
+    def check_slow_file(self) -> None:
+        """A get opens its file slowly, and the stream closes it at its next rest. No get needs either lane."""
+        store = self.folder()
+        with Server("-sd", store, config=ON) as first:
+            a = Caller(self, first)
+            a.create("S", subjects=["s.>"])
+            a.store("s.a", "kept")
+        a = self.begin(store)
+
+        def get() -> None:
+            request = pub("$JS.API.STREAM.MSG.GET.S", '{"seq":1}', f"{a.inbox}.get")
+            with slow_open(next(pathlib.Path(store).rglob("1.seg")), lambda: a.c.send(request)):
+                self.assert_serves()
+            self.assertIn(b'"seq":1', a.c.read_op())
+
+        self.held(self.await_idle, begin=lambda: (get(), self.await_row(lambda row: row["jobs"], "a job")))
+        self.thrown(get)
+        get()
+
+    def test_open(self) -> None:
+        self.check_slow_file()
+
+    def test_close(self) -> None:
+        self.check_slow_file()
 
     def check_compaction(self, storage: str) -> None:
         a = self.begin(storage=storage, max_msgs_per_subject=1)

@@ -36,12 +36,15 @@ std::size_t index_cache_bytes(std::int64_t configured) {
   return limit == 0 ? usual : std::min(usual, limit / 16);
 }
 
-/// A file may outlive the storage. If the lane refuses, the reactor closes the descriptor itself.
-storage::file_closer closer_for_reactors(const std::weak_ptr<node_storage>& weak) {
-  return [weak](std::shared_ptr<void> descriptor) {
-    if (reactor::current() == nullptr) return;
+/// A file may outlive the storage. The reactor closes a descriptor itself if `most` of them wait,
+/// since those count against no budget.
+storage::file_closer closer_for_reactors(const std::weak_ptr<node_storage>& weak,
+                                         std::size_t most) {
+  return [weak, most, ticket = std::make_shared<char>()](std::shared_ptr<void> descriptor) {
+    if (reactor::current() == nullptr || std::cmp_greater(ticket.use_count(), most)) return;
     if (const auto node = weak.lock())
-      node->closers.run({{}, [held = std::move(descriptor)]() mutable { held.reset(); }, {}});
+      node->closers.run(
+          {{}, [held = std::move(descriptor), ticket]() mutable { held.reset(); }, {}});
   };
 }
 
@@ -136,7 +139,7 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
     out->disk = posix = std::make_shared<storage::posix_file_system>();
     descriptors = out->descriptors.emplace(descriptors).size();
     posix->set_descriptors(descriptors);
-    posix->set_closer(closer_for_reactors(out));
+    posix->set_closer(closer_for_reactors(out, descriptors / 16));
   }
   out->opener = make_opener(*out, descriptors);
   auto directory = storage::store_directory::open(*out->disk, out->place.path, out->keys);
