@@ -26,7 +26,9 @@ request_repeater::request_repeater(shard_actor& shard)
              this) {}
 
 void request_repeater::on_publish(shard_actor& shard, const message& m, const match_result& r) {
-  if (!shard.peers_ || (shard.peers_->present() & place_bit(shard.links_place_)) == 0) return;
+  if (!shard.peers_ || (shard.peers_->present() & place_bit(shard.links_place_)) == 0
+      || !m.subject.starts_with("$JS."))
+    return;
   std::uint64_t raft_group = 0;
   for (const queue_match& q : r.queues)
     if (raft_group == 0) raft_group = raft_group_of_consumers(q.name);

@@ -187,7 +187,7 @@ bool shard_actor::publish_private(const message& m, producer* from, const reques
     observe::record_refused_line(account_->name, flaw);
     return false;
   }
-  const bool is_taken = publish_parsed(m, from, chain);
+  const bool is_taken = !m.subject.empty() && publish_parsed(m, from, chain);
   if (has_answers_ && is_private_subject(m.subject)) sender_->publish_answers();
   return is_taken;
 }
@@ -214,9 +214,9 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   if (queue_target_set_) [[unlikely]]
     forget_queue_targets();
   const match_result& r = core_.match(m.subject);
-  if (r.remote_plain >> links_place_ > 1) [[unlikely]]
+  if (r.remote_plain > all_places_) [[unlikely]]
     return publish_diverted(m, from, chain);
-  if (m.subject.starts_with("$JS.")) [[unlikely]]
+  if (m.subject.front() == '$') [[unlikely]]
     request_repeater::on_publish(*this, m, r);
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues)

@@ -98,7 +98,7 @@ public:
   /// Takes private subjects too. Never for a subject that a client has chosen.
   bool publish_private(const message& m, producer* from = nullptr, const request_chain* chain = nullptr);
   /// The same without a check, for a message whose words come from the parser or a mapping, and
-  /// whose subject the session has judged.
+  /// whose subject the session has judged. That subject is not empty.
   bool publish_parsed(const message& m, producer* from, const request_chain* chain = nullptr);
   /// A message that the guard has kept. Its publisher hears if nobody takes it.
   void publish_guarded(const message& m);
@@ -216,6 +216,7 @@ private:
   } last_report_;  // one in a turn is enough
   // The links have two places behind the reactors. The second has queue members of last resort, and answers to divert.
   const reactor_index links_place_ = static_cast<reactor_index>(home().pool().size());
+  const uint64_t all_places_ = (uint64_t{2} << links_place_) - 1; // as a set
   interest_feed interest_{*this};
   cache_timer cache_timer_;
   std::atomic<bool> is_open_{false};

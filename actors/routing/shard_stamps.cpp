@@ -23,7 +23,7 @@ void shard_actor::note_repeat_interest(std::string_view subject, std::string_vie
 }
 
 void shard_actor::keep_for_next_leader(const message& m) {
-  if (peers_ && m.subject.starts_with("$JS."))
+  if (peers_ && m.subject.starts_with('$'))
     request_repeater::on_publish(*this, m, core_.match(m.subject));
 }
 

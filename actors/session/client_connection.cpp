@@ -116,7 +116,6 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
 }
 
 [[gnu::always_inline]] inline bool client_connection::publish_from(buffer* owner, const op& o) {
-  client_.pacing.on_publish(o.subject);
   const routing::message m{.subject = o.subject,
                            .reply = o.reply,
                            .payload = o.payload,
@@ -129,6 +128,7 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
                            .trace = trace_.get()};
   const bool delivered =
       client_.access.is_restricted() && may_need_marks(m) ? route_with_marks(m) : route(m);
+  client_.pacing.on_publish(m.subject);
   home().run_early_flushes();
   return delivered;
 }

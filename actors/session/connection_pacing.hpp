@@ -68,7 +68,7 @@ public:
   void on_notice(const pace_notice& notice);
   /// The client has been sent `m`, which has a reply subject.
   void on_request(const routing::message& m);
-  void on_publish(std::string_view subject) { as_publisher_.on_publish(subject); }
+  void on_publish(const std::string_view& subject) { as_publisher_.on_publish(subject); }
   /// After input that was handled with a haste other than `none`.
   void on_read(size_t bytes);
   bool is_held() const { return as_publisher_.waits(); }

@@ -18,7 +18,9 @@ public:
 
   /// Returns whether a client waits for an answer on `reply`. JetStream waits for its acks much
   /// longer, and its messages stay in their stream, so a worker is paced like any producer.
-  static bool is_awaited(std::string_view reply) { return !reply.starts_with("$JS."); }
+  static bool is_awaited(std::string_view reply) {
+    return !reply.starts_with('$') || !reply.starts_with("$JS.");
+  }
 
   /// `asker` is numbered like `pace_notice::reader`; 0 stands for a client of another server.
   void begin(std::string_view reply, uint32_t asker, nanos until) {
@@ -26,8 +28,9 @@ public:
     tag_ = tag_of(reply);
     asker_ = asker;
   }
-  void on_publish(std::string_view subject) {
-    if (tag_ != 0 && tag_ == tag_of(subject)) tag_ = 0;
+  void on_publish(const std::string_view& subject) {
+    if (tag_ != 0) [[unlikely]]
+      end_if_answered(subject);
   }
   /// Ends the request if `asker` has sent it.
   void withdraw(uint32_t asker) {
@@ -36,6 +39,9 @@ public:
   bool is_open(nanos now) const { return tag_ != 0 && now < until_; }
 
 private:
+  [[gnu::noinline]] void end_if_answered(const std::string_view& subject) {
+    if (tag_ == tag_of(subject)) tag_ = 0;
+  }
   /// Inboxes differ at their end. Never 0.
   static uint32_t tag_of(std::string_view subject) {
     uint64_t tail = 0;

@@ -53,7 +53,7 @@ public:
     else request_.begin(reply, asker, now + recent);
   }
   /// For each message that it publishes, before `on_read`.
-  void on_publish(std::string_view subject) { request_.on_publish(subject); }
+  void on_publish(const std::string_view& subject) { request_.on_publish(subject); }
   /// After input that was handled with a haste other than `none`.
   void on_read(int64_t bytes, nanos now);
   void on_deadline(nanos now);
@@ -68,7 +68,7 @@ private:
     int64_t max_pending = 0;
     uint32_t lags = 0;
     uint32_t slow_reader = 0; // the last one on this server that has lagged
-    nanos ends{}; // without lags
+    nanos ends{};             // without lags
     int64_t seen_bytes = 0;
     std::array<report, 2> reports{}; // of different readers: one may turn out to be the slow one
 
