@@ -28,16 +28,17 @@ fault_injector::fault_injector(cluster_simulation& world, const jetstream_shape&
   if (shape.replicas >= 3 && shape.changes == member_changes::none) all.push_back(old_store);
   const bool has_bad_disks = shape.has_bad_disks || !shape.faults.empty()
                              || (shape.replicas >= 3 && !shape.is_in_memory && world.below(2) == 0);
+  const auto add_option = [&world](const char* option) {
+    for (std::string& config : world.configs)
+      if (const size_t at = config.find("store_dir"); at != config.npos) config.insert(at, option);
+  };
   if (has_bad_disks) {
     all.insert(all.end(), {flipped_stream, flipped_stream, cut_stream, cut_stream, rotten_segment,
                            rotten_segment, damaged_catalog, full_disk});
-    for (std::string& config : world.configs)
-      config.insert(config.find("store_dir"), "scrub_interval: 2s, ");
+    add_option("scrub_interval: 2s, ");
   }
   if (shape.replicas >= 3) all.push_back(node_at_limit);
-  if (shape.replicas >= 3 && world.below(3) == 0)
-    for (std::string& config : world.configs)
-      config.insert(config.find("store_dir"), "leader_spread_delay: 1s, ");
+  if (shape.replicas >= 3 && world.below(3) == 0) add_option("leader_spread_delay: 1s, ");
   for (const rare_path kind : all)
     if (world.below(3) != 0) kinds_.push_back(kind);
   if (!shape.faults.empty()) kinds_ = shape.faults;
@@ -375,6 +376,11 @@ void fault_injector::fail_syncs(size_t node, nanos duration) {
     storage::test::faulty_file_system& now = world_.hosts[node].disk.files();
     now.fail_sync_after = now.drop_sync_after = UINT64_MAX;
   });
+}
+
+bool fault_injector::on_stopped_stream(size_t node) {
+  if (erring_.contains(node)) restart_after(world_.up_to(4s), node);
+  return erring_.contains(node);
 }
 
 /// Plays the node actor and the service manager.

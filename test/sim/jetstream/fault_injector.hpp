@@ -27,6 +27,8 @@ public:
   void restart(size_t node);
   /// A transfer or a repair has begun on this node. A few of them meet a fault.
   void on_transfer(size_t node);
+  /// Plays the operator, whom the log asks for a restart. False: no fault explains the stop.
+  bool on_stopped_stream(size_t node);
   /// Lets the simulation run until all faults are over. No further one begins.
   void end();
   /// All faults so far are over by then, and all servers run.

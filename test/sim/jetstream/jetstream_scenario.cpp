@@ -62,6 +62,7 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
     if (is_in_text("this node is unfit")) ++world.paths[rare_path::unfit_node];
     if (is_in_text("is behind the log") || is_in_text("is being repaired"))
       faults.on_transfer(node);
+    if (is_in_text("Restart the server when the disk") && faults.on_stopped_stream(node)) return;
     if (faults.explains(node, text)) return;
     if (is_in_text("differs from its group") || is_in_text("malformed")
         || is_in_text("contradicts"))
