@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/meta/meta_calls.hpp"
 #include "protocol/jetstream/repeated_requests.hpp"
 #include "test/catch.hpp"
 
@@ -33,6 +34,16 @@ TEST_CASE("bytes: repeated acks and pulls, and their subscriptions, are fixed", 
   CHECK(decode_repeats(encode_repeats(one)).empty());
   one[0] = {"s", "r", "", 0, -5ns};
   CHECK(decode_repeats(encode_repeats(one)).empty());
+}
+
+TEST_CASE("bytes: stranded_groups and its group_voters are fixed", "[bytes]") {
+  jetstream::group_standing one;
+  one.group = 7;
+  one.standing.is_stranded = true;
+  one.standing.settled_voters = {raft::node_id{2}, raft::node_id{3}};
+  const jetstream::call_reply reply = jetstream::standings_reply({one});
+  CHECK(reply.response == "\1\7\2\2\3");
+  CHECK(jetstream::standings_in(reply).at(7).settled_voters == one.standing.settled_voters);
 }
 
 } // namespace troupe

@@ -37,8 +37,8 @@ public:
   bool fails_reads = false; // with EIO
 
   uint64_t syncs = 0, reads = 0, read_bytes = 0;
-  bool is_cached = false; // no read would have to wait
-  bool is_cold = false;   // each would
+  bool is_cached = false;        // no read would have to wait
+  bool is_cold = false;          // each would
   bool has_cached_names = false; // open_cached() succeeds
 
   bool contains(std::string_view text) const {

@@ -118,13 +118,14 @@ void replica_report::report_health() {
   const raft::group_member& member = group_.member;
   const commit_distance::state distance = measure_distance();
   const bool is_near = distance == commit_distance::state::near;
+  const bool lags =
+      member.is_receiving() || member.needs_transfer() || (member.is_current() && !is_near);
   std::string_view trouble;
   if (has_hole_) trouble = observe::hole_trouble;
-  else if (member.is_receiving() || member.needs_transfer()) trouble = "stream catching up";
+  else if (lags) trouble = "stream catching up";
   else if (member.leader() == raft::node_id{}) trouble = "group has no leader";
   else if (member.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member.is_current()) trouble = "group node unhealthy";
-  else if (!is_near) trouble = "stream catching up";
   else if (is_recalling_ids_) trouble = "replica is fetching message ids";
   const transit_grace::standing found{.is_current = trouble.empty(),
                                       .is_voter = member.members().is_voter(member.self()),

@@ -16,4 +16,5 @@ def kill_jobs(a: Asker, count: int, size: int = 0, step: int = 500) -> None:
             if (op := a.c.read_op()).startswith(b"MSG"):
                 replies.append(op.split()[3].decode())
         a.c.send(b"".join(pub(reply, "+TERM") for reply in replies))
+    a.c.send("UNSUB killed\r\n")  # a new leader ends the recent pulls of each inbox that is left
     wait_until(lambda: a.api("STREAM.INFO.DEAD")["state"]["messages"] == count, "the letters", 120)
