@@ -19,6 +19,7 @@ struct repeating_worker : consumer_bench {
     keeps_activities = true;
     reopen();
     config.ack_wait = 1h;
+    config.durable_name = "C";
     create(config);
     publish();
     REQUIRE(pull("1") == numbers{1});
@@ -123,6 +124,12 @@ TEST_CASE("repeated acks: after a leader that keeps no fences, all messages so f
   fences.raise_fence("C", stream_seq{9});
   CHECK(fences.fence("C") == stream_seq{9});
   CHECK(fences.fence("D") == stream_seq{7});
+  for (int other = 1; other < 1023; ++other)
+    fences.raise_fence(std::to_string(other), stream_seq{100});
+  CHECK(fences.fence("D") == stream_seq{7});
+  fences.raise_fence("one too many", stream_seq{100});
+  CHECK(fences.fence("C") == stream_seq{9});
+  CHECK(fences.fence("D") == stream_seq{9});
 }
 
 } // namespace troupe::jetstream

@@ -1,6 +1,7 @@
 #include "actors/jetstream/consumer/activity_log.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <string_view>
 
 #include "protocol/compress/crc32c.hpp"
@@ -16,11 +17,13 @@ stream_seq activity_key(storage::consumer_number of, activity what) {
   return stream_seq{2 * value(of) + static_cast<std::uint64_t>(what)};
 }
 
-/// The fence of all names. It is 0, unless release 0.2.0 has led: that keeps none, and drops them.
+/// The fence of all names. A leader of release 0.2.0 keeps no fences, and drops this one.
 constexpr stream_seq common_fence_key{std::uint64_t{1} << 40};
 
-/// Names share a few fences, so that removed consumers leave nothing behind that grows.
-stream_seq fence_key(std::string_view name) { return common_fence_key + 1 + crc32c(name) % 64; }
+/// Beyond that the lowest fence of a name joins the common one.
+constexpr std::size_t max_fences = 1024;
+
+stream_seq fence_key(std::string_view name) { return common_fence_key + 1 + crc32c(name); }
 
 } // namespace
 
@@ -88,6 +91,12 @@ void activity_log::raise_fence(std::string_view name, stream_seq delivered) {
   if (log_ == nullptr || delivered <= fence(name)) return;
   create_entry();
   write_fence(fence_key(name), delivered);
+  if (fences_.size() <= max_fences) return;
+  const auto lowest = std::min_element(std::next(fences_.begin()), fences_.end(),
+                                       [](auto& a, auto& b) { return a.second < b.second; });
+  write_fence(common_fence_key, std::max(fences_.begin()->second, lowest->second));
+  log_->acked(entry_, lowest->first);
+  fences_.erase(lowest);
 }
 
 void activity_log::write_fence(stream_seq key, stream_seq fence) {

@@ -258,7 +258,7 @@ bool consumer_core::may_be_newer_than_ack(const message& pending, const ack_subj
   // A message that was held for its key has the consumer sequence of that time.
   const bool is_other_delivery =
       about.deliveries == 1 && !order_ && about.consumer_seq != value(pending.consumer);
-  // A stream keeps no fences before it is replicated.
+  // A removed ephemeral leaves no fence, nor does a stream before it is replicated.
   return is_other_delivery || about.deliveries > pending.deliveries
          || pending.stream <= host_.activities.fence(name_) || created_ > sent_at;
 }
@@ -407,7 +407,7 @@ void consumer_core::unpin(std::string_view reason, std::int64_t now) {
 }
 
 void consumer_core::on_deleted(std::int64_t now) {
-  fence_deliveries();
+  if (config_.is_durable()) fence_deliveries();
   if (log_ != nullptr) log_->remove(number_);
   host_.activities.forget(number_);
   pulls_.end_all(pull_statuses::consumer_deleted);
