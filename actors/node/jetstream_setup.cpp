@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <future>
 #include <set>
 #include <utility>
 
@@ -282,6 +283,18 @@ auto weak_sender(const Handle& actor) {
   };
 }
 
+/// Waits for it, since its last refusals need the gates.
+void end_meta_actor(const caf::actor_addr& address) {
+  const auto meta = caf::actor_cast<jetstream::meta_handle>(address);
+  if (!meta) return;
+  const auto promise = std::make_shared<std::promise<void>>();
+  const std::future<void> ended = promise->get_future();
+  meta->attach_functor([promise] { promise->set_value(); });
+  caf::anon_send(meta, jetstream::finish_meta{});
+  yield_until([&] { return ended.wait_for(std::chrono::seconds(0)) == std::future_status::ready; });
+  ended.wait_for(std::chrono::seconds(5));
+}
+
 jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
                                      jetstream::manager_parts& parts,
                                      std::shared_ptr<jetstream::meta_board> board) {
@@ -299,7 +312,7 @@ jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
   parts.front->connect_router(weak_sender(meta));
   parts.to_meta = weak_sender(meta);
   parts.on_unlisted = [send = weak_sender(meta)] { send(jetstream::stream_unlisted{}); };
-  parts.on_streams_closed = [send = weak_sender(meta)] { send(jetstream::finish_meta{}); };
+  parts.on_streams_closed = [address = meta.address()] { end_meta_actor(address); };
   return meta;
 }
 

@@ -111,18 +111,28 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
 
 // -- routing ---------------------------------------------------------------------------------------
 
+/// A close behind the first message of a pull would strand the rest of its batch.
+[[gnu::noinline]] static bool is_pull_subject(const std::string_view& subject) {
+  return subject.starts_with('$') && subject.starts_with("$JS.") && subject.find(".CONSUMER.MSG.NEXT.") != subject.npos;
+}
+
 [[gnu::noinline]] static bool may_need_marks(const routing::message& m) {
   return may_be_consumer_call(m.subject) || (m.header_bytes > 0 && claimed_origin(m.headers()));
 }
 
 [[gnu::always_inline]] inline bool client_connection::publish_from(buffer* owner, const op& o) {
+  bool wants_untaken = false;
+  if (!o.reply.empty()) {
+    if (!is_pull_subject(o.subject)) client_.report.note_request();
+    wants_untaken = core_.wants_no_responders();
+  }
   const routing::message m{.subject = o.subject,
                            .reply = o.reply,
                            .payload = o.payload,
                            .header_bytes = o.header_bytes,
                            .owner = owner,
                            .producer = client_.as_producer(),
-                           .wants_untaken = !o.reply.empty() && core_.wants_no_responders(),
+                           .wants_untaken = wants_untaken,
                            .hurry = client_.pacing.hurry(),
                            .origin = this,
                            .trace = trace_.get()};

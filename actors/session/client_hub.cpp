@@ -445,7 +445,7 @@ counted_clients client_hub::counted() const {
 uint64_t client_hub::close_some(const close_clients& what) {
   std::vector<hub_client*> order;
   for (auto& [id, c] : clients_)
-    if (!c->closing() && c->report.id() >= what.from) order.push_back(c);
+    if (!c->closing() && !c->is_leaving() && c->report.id() >= what.from) order.push_back(c);
   const bool all = what.at_most == close_clients{}.at_most;
   if (all)
     for (hub_client* c : upgrading_) c->close(what.reason);
@@ -455,7 +455,8 @@ uint64_t client_hub::close_some(const close_clients& what) {
   for (hub_client* c : order) {
     if (closed == what.at_most) break;
     if (full ? c->has_departed() : !all && c->has_paced_input()) continue;
-    full ? c->protocol().end(err_text::max_connections, what.reason) : c->close(what.reason);
+    if (full) c->protocol().end(err_text::max_connections, what.reason);
+    else c->close_behind_answer();
     ++closed;
   }
   return closed;

@@ -58,6 +58,9 @@ public:
     ++out_msgs_;
     out_bytes_ += payload_bytes;
   }
+  void note_request() { awaited_delivery_ = static_cast<uint32_t>(out_msgs_ + 1); }
+  /// Returns whether nothing has been delivered since its last request.
+  bool awaits_answer() const { return awaited_delivery_ == static_cast<uint32_t>(out_msgs_ + 1); }
   /// Adds the deliveries since the last call to the node's counters. False: there were none.
   bool count_output();
   void describe_load(observe::actor_facts& facts) const;
@@ -113,6 +116,7 @@ private:
 
   uint64_t out_msgs_ = 0, out_bytes_ = 0;
   uint64_t counted_out_msgs_ = 0, counted_out_bytes_ = 0;
+  uint32_t awaited_delivery_ = 0;
   client_id id_;
   hub_client& client_;
   std::unique_ptr<client_profile> profile_; // made with the first word about it

@@ -320,6 +320,14 @@ void hub_client::close_taken_over(bool successor_waits) {
   home().flush_later(*this);
 }
 
+void hub_client::close_behind_answer() {
+  constexpr std::chrono::milliseconds patience{250};
+  if (!is_open() || !report.awaits_answer()) return close(closed_reason::server_shutdown);
+  is_leaving_ = true;
+  close_due_ = home().now() + patience;
+  arm_flow_timer();
+}
+
 /// A client that reconnects may overtake its own last messages and its DISCONNECT.
 void hub_client::close_behind_input() {
   constexpr int most_reads = 64; // about what a socket holds
@@ -332,7 +340,7 @@ void hub_client::close_behind_input() {
   if (defers_takeover_) return;
   constexpr uint32_t most_in_stages = 64 * 1024;
   defers_takeover_ = true;
-  takeover_due_ = home().now() + rate_gate::soon;
+  close_due_ = home().now() + rate_gate::soon;
   arm_flow_timer();
   last_input_ = static_cast<uint32_t>(io.kept_bytes())
                 + static_cast<uint32_t>(unread_socket_bytes(io.socket().fd()))
@@ -415,7 +423,7 @@ void hub_client::on_protocol_timer(nanos now) {
 
 void hub_client::arm_flow_timer() {
   if (state_ >= state::lingering) return;
-  nanos next = opening_ ? opening_->deadline() : std::min(pacing.deadline(), takeover_due_);
+  nanos next = opening_ ? opening_->deadline() : std::min(pacing.deadline(), close_due_);
   // What waits in the stages below is read as soon as reading is allowed again.
   if (reads() && io.socket().has_input()) next = home().now();
   if (next != nanos::max()) home().timers().arm(flow_timer_, next);
@@ -437,7 +445,8 @@ void hub_client::on_flow_timer(nanos now) {
     return;
   }
   if (!is_open()) return;
-  if (now >= takeover_due_) return close(closed_reason::duplicate_client_id);
+  if (now >= close_due_)
+    return close(is_leaving_ ? closed_reason::server_shutdown : closed_reason::duplicate_client_id);
   const bool was_paced = pacing.is_paced();
   pacing.on_deadline(now);
   if (was_paced && resumes_) resume_input(); // before more is read, or the input that waits grows
@@ -470,6 +479,7 @@ void hub_client::take_deferred_input() {
   // A client that goes on sending must not keep the id.
   if (defers_takeover_ && !has_departed_ && (last_input_ == 0 || !has_unread_input()))
     close(closed_reason::duplicate_client_id);
+  if (is_leaving_ && !report.awaits_answer()) close(closed_reason::server_shutdown);
   if (opening_ && opening_->take_step_result()) on_io(0);
 }
 

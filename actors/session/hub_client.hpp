@@ -43,6 +43,10 @@ public:
   /// The same for a connection whose client id another one has: the input that waits still counts.
   /// `successor_waits`: paced input may take up to `rate_gate::soon`.
   void close_taken_over(bool successor_waits = false);
+  /// The same for the server's stop. Libraries leave a request that loses its connection to its
+  /// timeout, so an open one gets a moment for its answer.
+  void close_behind_answer();
+  bool is_leaving() const { return is_leaving_; }
   /// A reload: the hub's new policy, which lives until all sessions obey the next one.
   void obey(const node_policy& policy);
   /// Whether it obeys the hub's newest.
@@ -162,7 +166,7 @@ private:
   std::unique_ptr<observe::connection_snapshot> last_words_; // taken when closing begins
   timer protocol_timer_;
   timer flow_timer_; // write deadline, hold of producers, own hold, linger, opening
-  nanos armed_for_ = nanos::max(), takeover_due_ = nanos::max();
+  nanos armed_for_ = nanos::max(), close_due_ = nanos::max();
   uint64_t links_full_ = 0;     // the links to other reactors that this producer waits for
   uint32_t last_input_ = 0;     // with `defers_takeover_`: bytes that came before it and are unread
   bool has_stages_ : 1 = false; // beyond TCP
@@ -173,6 +177,7 @@ private:
   bool is_taken_over_ : 1 = false;  // it closes in this turn
   bool successor_waits_ : 1 = false;
   bool defers_takeover_ : 1 = false; // it closes behind its paced input
+  bool is_leaving_ : 1 = false;      // it closes behind its next delivery
   bool resumes_ : 1 = false;         // the input that waits is offered again in this turn
 };
 

@@ -155,6 +155,9 @@ private:
   /// No stream is left.
   void finish() {
     assigned_.stop();
+    if (parts_.tools->cluster) // new calls go to other nodes, and open ones are refused
+      parts_.front->at_all_gates(node_phase::running,
+                                 [](api_gate& gate) { gate.set_standing_aside(true); });
     if (parts_.on_streams_closed) parts_.on_streams_closed();
     if (parts_.tools->cluster) parts_.tools->cluster->network->stop();
     parts_.front->at_all_gates(node_phase::running, [](api_gate& gate) { gate.close(); });
