@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "actors/observe/release_snapshot.hpp"
 #include "protocol/jetstream/cluster_info.hpp"
@@ -27,6 +28,9 @@ struct meta_snapshot {
   std::string failure;     // of its member of the meta group
   restart_record restarted;
   bool is_offline = false; // that member has failed too often
+
+  bool stands_aside = false;           // it is unfit while a peer is fit, so it hears no leader
+  std::vector<std::string> sick_peers; // they count as offline for their disks, and still answer
 
   std::chrono::nanoseconds clock_error{}; // by which the system's clock is ahead, if it is wrong
   bool is_clock_unverified = false;

@@ -89,13 +89,13 @@ bool may_vote_in_meta_group(const observe::jetstream_snapshot& all) {
 void add_hosted_streams(stop_evidence& out, const observe::jetstream_snapshot& all,
                         const leader_claims& claims) {
   struct stream_facts {
-    bool is_in_memory = false, has_peers = false;
+    bool is_in_memory = false, has_peers = false, is_pair = false;
   };
   std::map<hosted_key, stream_facts> facts;
   if (all.replication)
     for (const observe::cluster_stream& stream : all.replication->streams)
-      facts[hosted_key(stream.account, stream.name)] = {stream.is_in_memory,
-                                                        stream.servers.size() > 1};
+      facts[hosted_key(stream.account, stream.name)] = {
+          stream.is_in_memory, stream.servers.size() > 1, stream.servers.size() == 2};
   for (const observe::jetstream_account_snapshot& account : all.accounts) {
     for (const observe::stream_snapshot& stream : account.streams)
       facts[hosted_key(account.name, stream.info.config.name)].is_in_memory =
@@ -109,6 +109,7 @@ void add_hosted_streams(stop_evidence& out, const observe::jetstream_snapshot& a
       group.account = account.name;
       group.stream = status.name;
       group.is_in_memory = known.is_in_memory;
+      group.is_pair = known.is_pair;
       if (status.is_replicated) {
         group.report = claims.find(key);
         continue;
@@ -161,6 +162,7 @@ stop_evidence gather_stop_evidence(const std::string& self, const observe::jetst
   stop_evidence out;
   out.server = self;
   out.is_single = !all.is_clustered();
+  out.is_unfit = all.meta && all.meta->stands_aside;
   leader_claims claims(self, all.meta ? all.meta->leader_id : std::string());
   json_reader reader;
   claims.read(self, json_value::read(reader, write_led_groups(all, {})));

@@ -343,9 +343,15 @@ std::vector<server_answer> leader_reports::ask_for_led_groups(const observe::nod
   const std::vector<observe::jetstream_peer> linked = source_.jetstream_peers();
   std::map<std::string, std::string> bodies, subjects;
   std::vector<server_answer> out;
+  const auto is_silent = [&meta](const std::string& name) {
+    const auto member = std::ranges::find(meta.group.replicas, name, &replica_info::name);
+    return member != meta.group.replicas.end() && member->offline
+           && std::ranges::count(meta.sick_peers, name) == 0;
+  };
   // Not by the meta group's members: a server whose own member has failed knows none.
   for (const observe::jetstream_peer& peer : linked)
-    if (const std::string id = linked_server_id(linked, peer.name); !id.empty()) {
+    if (const std::string id = linked_server_id(linked, peer.name);
+        !id.empty() && !is_silent(peer.name)) {
       bodies[peer.name] = std::string(led_groups_question);
       subjects[peer.name] = "$SYS.REQ.SERVER." + id + ".JSZ";
     }

@@ -78,8 +78,8 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"clock_skew", "warning", "",
      "Synchronize the clocks of all servers, for example by NTP, and start those that are down."},
     {"jetstream_peer_down", "warning", "",
-     "Start that server again under its name, with its store or an empty one. Stop no other server "
-     "before it is healthy."},
+     "Check that server. If it is down, start it again under its name, with its store or an empty "
+     "one. Stop no other server before it is healthy."},
     {"read_failed", "warning", "reads",
      "Check the disk, the stream's files and the limit of open files. Consumers go on by "
      "themselves once the message can be read."},

@@ -55,6 +55,10 @@ void check_meta_group(const observe::meta_snapshot& meta, std::vector<finding>& 
     add_cluster_finding(found, cluster_waiting, "JetStream waits to form its cluster",
                         "it waits for " + (meta.awaited.empty() ? "another server" : meta.awaited),
                         election_patience);
+  } else if (meta.stands_aside) {
+    add_cluster_finding(
+        found, replica_behind, "This server's replicas are out of service",
+        "its disk or a reactor does not answer, so other servers serve its clients");
   } else if (meta.leader_id.empty()) {
     add_cluster_finding(found, no_meta_leader, "The JetStream cluster has no meta leader",
                         why_leaderless(meta.group), election_patience);
@@ -64,14 +68,18 @@ void check_meta_group(const observe::meta_snapshot& meta, std::vector<finding>& 
                                       : "the server does not vote yet",
                         catch_up_patience);
   }
-  for (const replica_info& peer : meta.group.replicas)
-    if (peer.offline)
-      add_cluster_finding(found, jetstream_peer_down,
-                          "JetStream server " + go_quote(peer.name) + " is out of reach",
-                          "streams whose only replica is there are unavailable, and others have "
-                          "one replica fewer",
-                          election_patience)
-          .link = peer.name;
+  for (const replica_info& peer : meta.group.replicas) {
+    if (!peer.offline) continue;
+    const bool is_sick = std::ranges::count(meta.sick_peers, peer.name) > 0;
+    add_cluster_finding(
+        found, jetstream_peer_down,
+        "JetStream server " + go_quote(peer.name)
+            + (is_sick ? " runs, but its disk does not answer" : " is out of reach"),
+        "streams whose only replica is there are unavailable, and others have "
+        "one replica fewer",
+        election_patience)
+        .link = peer.name;
+  }
 }
 
 void check_own_clock(const observe::meta_snapshot& meta, std::vector<finding>& found) {
@@ -89,7 +97,7 @@ void check_own_clock(const observe::meta_snapshot& meta, std::vector<finding>& f
 }
 
 void check_replica(const observe::jetstream_account_snapshot& account,
-                   const observe::stream_status& s, std::vector<finding>& found) {
+                   const observe::stream_status& s, bool is_unfit, std::vector<finding>& found) {
   const auto add = [&](problem_kind kind, const char* title, std::string reason,
                        std::chrono::seconds patience) {
     finding& f = add_cluster_finding(found, kind, "Stream " + go_quote(s.name) + title,
@@ -109,6 +117,8 @@ void check_replica(const observe::jetstream_account_snapshot& account,
   if (stream == account.streams.end() || name_of(*stream) != s.name || !stream->info.cluster)
     return;
   const cluster_info& group = *stream->info.cluster;
+  // An unfit server hears no leader. Another member reports whether there is none.
+  if (is_unfit && std::ranges::count(group.replicas, false, &replica_info::offline) > 1) return;
   if (group.leader.empty())
     add(problem_kind::no_stream_leader, " has no leader", why_leaderless(group), election_patience);
   else if (!has_hole && !s.is_in_transit)
@@ -176,7 +186,7 @@ void find_replica_problems(const survey& node, std::vector<finding>& found) {
   check_own_clock(*node.jetstream->meta, found);
   for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts) {
     for (const observe::stream_status& stream : account.statuses)
-      check_replica(account, stream, found);
+      check_replica(account, stream, node.jetstream->meta->stands_aside, found);
     for (const observe::stream_snapshot& stream : account.streams)
       check_replica_count(account.name, stream, found);
   }

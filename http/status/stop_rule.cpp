@@ -46,6 +46,8 @@ std::optional<stop_objection> object_to_stop(const hosted_group& group,
   };
   // Without a current copy elsewhere, this server may have the only whole one.
   const stop_effect at_worst = group.is_in_memory ? stop_effect::lost : stop_effect::no_quorum;
+  if (!group.report && evidence.is_unfit && group.is_pair && !group.is_in_memory)
+    return objection(at_worst, stop_verdict::no, "has no leader while this server is unfit");
   if (!group.report)
     return objection(at_worst, stop_verdict::wait, "has no leader, or its leader does not answer");
   const led_group& led = *group.report;

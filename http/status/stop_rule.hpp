@@ -29,6 +29,7 @@ struct hosted_group {
   std::string account{}, stream{}; // both empty for the meta group
   bool is_in_memory = false;
   std::optional<led_group> report{}; // nothing: no leader has reported
+  bool is_pair = false;              // the catalog names two servers
 };
 
 struct stop_evidence {
@@ -40,6 +41,8 @@ struct stop_evidence {
   bool is_single = false;
   /// JetStream is enabled but does not run yet, so the groups are unknown.
   bool is_starting = false;
+  /// Its peers count it as down already, so its pairs have no leader for that reason.
+  bool is_unfit = false;
 };
 
 /// The worst comes first.

@@ -150,6 +150,11 @@ TEST_CASE("may stop: an unknown or changing group means to wait", "[http]") {
   CHECK(judged(evidence) == "yes");
   evidence.groups[0].report.reset();
   CHECK(judged(evidence, every_effect()) == "wait no_quorum");
+  evidence.is_unfit = true;
+  CHECK(judged(evidence, every_effect()) == "wait no_quorum");
+  evidence.groups[0].is_pair = true; // waiting would not end that
+  CHECK(judged(evidence) == "no no_quorum");
+  CHECK(judged(evidence, every_effect()) == "yes no_quorum");
   evidence.groups.clear();
   evidence.is_starting = true;
   CHECK(judged(evidence, every_effect()) == "wait no_quorum");

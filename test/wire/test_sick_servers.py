@@ -26,15 +26,21 @@ def readiness(node: Node) -> int:
     return node.server.http("/healthz?js-server-only=1")[0]
 
 
+def await_interest(sender: Caller, reader: Reader) -> None:
+    def has_arrived() -> bool:
+        sender.c.send(pub(reader.inbox, "probe")).fence()
+        return bool(reader.c.read_to_fence())
+
+    wait_until(has_arrived, f"the interest in {reader.inbox}")
+
+
+def leader_known_to(node: Node) -> str:
+    (account,) = node.server.json("/jsz?streams=1")["account_details"]
+    return account["stream_detail"][0]["cluster"].get("leader", "")
+
+
 @troupe_only
 class Silent(ReplicaCase):
-    def await_interest(self, sender: Node, reader: Reader) -> None:
-        def has_arrived() -> bool:
-            self.at(sender).c.send(pub(reader.inbox, "probe")).fence()
-            return bool(reader.c.read_to_fence())
-
-        wait_until(has_arrived, f"the interest in {reader.inbox}")
-
     def test_queue_groups_gets_and_calls_avoid_it_and_a_pause_costs_nothing(self) -> None:
         *servers, plain = self.plan([ON] * 4 + [""])
         for node in servers:
@@ -51,7 +57,7 @@ class Silent(ReplicaCase):
         absent = Reader(self, silent.server, "jobs", "q")
         for entry in outsider, plain:
             for reader in watcher, absent:
-                self.await_interest(entry, reader)
+                await_interest(self.at(entry), reader)
             wait_until(lambda entry=entry: len(entry.server.json("/routez")["routes"]) == 16, "all routes")
         before = [route_ids(node) for node in self.others(silent)]
         silent.server.signal(signal.SIGSTOP)
@@ -138,11 +144,15 @@ class HangingDisk(ReplicaCase):
             wait_until(lambda: readiness(sick) == 503, "a bad readiness probe", 15)
             self.assertNotEqual(sick.trouble(), "")
             self.assertEqual(sick.server.http("/healthz?js-enabled-only=1")[0], 200)
-            wait_until(lambda: "has NO quorum" in sick.server.log(), "a replica without a leader", 30)
+            wait_until(lambda: not leader_known_to(sick), "a replica without a leader", 30)
             self.assertEqual({a.ask(GET)[1] for _ in range(20)}, {b"new"})
             a.create("OTHER", num_replicas=2)
             self.assertEqual(a.api("STREAM.NAMES")["streams"], ["OTHER", "S"])
             self.assertEqual([(readiness(node), node.trouble()) for node in self.others(sick)], [(200, "")] * 2)
+            wait_until(lambda: "its disk does not answer" in json.dumps(leader.server.json("/statusz")), "the leader's report", 30)
+            self.assertIn("replicas are out of service", json.dumps(sick.server.json("/statusz")))
+            self.assertFalse({"no_stream_leader", "no_meta_leader"} & set(sick.problems()))
+            self.assertNotIn("NO quorum", sick.server.log())
         finally:
             self.order(sick, "--release")
         self.cluster.await_health()

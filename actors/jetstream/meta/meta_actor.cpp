@@ -495,6 +495,9 @@ void meta_actor::report() {
   out.failure = standing_.later_level != 0 ? later_level_text(standing_.later_level) : failure_;
   out.restarted = {restarts_.total(), last_failure_};
   out.is_offline = open_at_ == nanos::max();
+  out.stands_aside = context_.port.stands_aside();
+  for (const raft::peer_state& peer : context_.port.peers())
+    if (peer.has_sick_disk) out.sick_peers.push_back(peer.facts.name);
   out.group.name = setup_.configured().cluster;
   if (meta_) {
     const raft::group_member& member = meta_->member();

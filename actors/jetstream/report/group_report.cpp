@@ -10,6 +10,15 @@ namespace troupe::jetstream {
 
 leader_watch::event watch_leader(const group_view& group, leader_watch& watch) {
   const raft::group_member& member = group.member;
+  // An unfit node hears no leader. A fit voter reports whether there is none.
+  const auto is_fit_peer = [&](raft::node_id n) {
+    return n != member.self() && group.port.is_up(n);
+  };
+  if (member.leader() == raft::node_id{} && group.port.stands_aside()
+      && std::ranges::any_of(member.members().voters, is_fit_peer)) {
+    watch.suspend();
+    return leader_watch::event::none;
+  }
   const leader_watch::event what =
       watch.step(member.leader() != raft::node_id{}, member.term(), group.port.home().now());
   if (what == leader_watch::event::new_leader && member.is_leader())

@@ -30,6 +30,8 @@ public:
     due_ = now + repeat_after;
     return std::exchange(is_lost_, true) ? event::quorum_still_lost : event::quorum_lost;
   }
+  /// In place of a step, while this member cannot tell whether the group has a leader.
+  void suspend() { due_ = time::max(); }
   time next_due() const { return due_; }
   std::uint64_t leaders() const { return leaders_; }
 
