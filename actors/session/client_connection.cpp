@@ -111,21 +111,11 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
 
 // -- routing ---------------------------------------------------------------------------------------
 
-/// A close behind the first message of a pull would strand the rest of its batch.
-[[gnu::noinline]] static bool is_pull_subject(const std::string_view& subject) {
-  return subject.starts_with('$') && subject.starts_with("$JS.") && subject.find(".CONSUMER.MSG.NEXT.") != subject.npos;
-}
-
 [[gnu::noinline]] static bool may_need_marks(const routing::message& m) {
   return may_be_consumer_call(m.subject) || (m.header_bytes > 0 && claimed_origin(m.headers()));
 }
 
-[[gnu::always_inline]] inline bool client_connection::publish_from(buffer* owner, const op& o) {
-  bool wants_untaken = false;
-  if (!o.reply.empty()) {
-    if (!is_pull_subject(o.subject)) client_.report.note_request();
-    wants_untaken = core_.wants_no_responders();
-  }
+[[gnu::always_inline]] inline bool client_connection::publish_from(buffer* owner, const op& o, bool wants_untaken) {
   const routing::message m{.subject = o.subject,
                            .reply = o.reply,
                            .payload = o.payload,
@@ -143,9 +133,22 @@ auth_outcome client_connection::authenticate(const connect_options& who, bool fi
   return delivered;
 }
 
-bool client_connection::publish(const op& o) { return publish_from(client_.io.reading_from(), o); }
+[[gnu::noinline]] bool client_connection::publish_request(buffer* owner, const op& o) {
+  // A close behind the first message of a pull would strand the rest of its batch.
+  const bool is_pull = o.subject.starts_with('$') && o.subject.starts_with("$JS.")
+                       && o.subject.find(".CONSUMER.MSG.NEXT.") != std::string_view::npos;
+  if (!is_pull) client_.report.note_request();
+  return publish_from(owner, o, core_.wants_no_responders());
+}
 
-bool client_connection::publish_copy(const op& o) { return publish_from(nullptr, o); }
+bool client_connection::publish(const op& o) {
+  buffer* const owner = client_.io.reading_from();
+  return o.reply.empty() ? publish_from(owner, o, false) : publish_request(owner, o);
+}
+
+bool client_connection::publish_copy(const op& o) {
+  return o.reply.empty() ? publish_from(nullptr, o, false) : publish_request(nullptr, o);
+}
 
 bool client_connection::is_cleared(const op& o) {
   if (!client_.access.has_roles()) return audited_action(client_.access.shard(), o.subject).empty();

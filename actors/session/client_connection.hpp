@@ -132,7 +132,8 @@ private:
   uint64_t random(uint64_t bound) override;
 
   server_info info() const;
-  bool publish_from(buffer* owner, const op& pub);
+  bool publish_from(buffer* owner, const op& o, bool wants_untaken);
+  bool publish_request(buffer* owner, const op& o);
   bool may_send_to(std::string_view subject) {
     return may_publish(subject) && client_.access.may_send_to(subject);
   }
