@@ -242,7 +242,9 @@ result<void> store_directory::update(const stream_meta& meta) {
 result<void> store_directory::remove(uint64_t id) {
   const std::string path = directory_of(id);
   const std::string gone = path + std::string{removed_suffix};
-  if (auto done = files_.rename(path, gone); !done) return done;
+  // An earlier attempt may have failed behind the rename.
+  if (auto done = files_.rename(path, gone); !done)
+    if (done.error().code != errc::not_found || !files_.list(gone)) return done;
   if (auto done = files_.sync_directory(path_ + "/streams"); !done) return done;
   return remove_tree(files_, gone);
 }

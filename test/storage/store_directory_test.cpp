@@ -169,6 +169,18 @@ TEST_CASE("store directory: a crash at any call leaves whole streams") {
   }
 }
 
+TEST_CASE("store directory: a removal that has failed behind its rename can be repeated") {
+  troupe::storage::test::faulty_file_system files{1};
+  const auto store = open(files);
+  const uint64_t id = store->create("A", "S", "{}", 1).value().id;
+  files.fail_sync_after = files.calls();
+  REQUIRE_FALSE(store->remove(id));
+  files.fail_sync_after = UINT64_MAX;
+  REQUIRE(store->remove(id));
+  CHECK_FALSE(files.list(store->directory_of(id)));
+  CHECK(open(files)->streams().empty());
+}
+
 TEST_CASE("store directory: a stream's folder may be a symbolic link") {
   const troupe::storage::test::temporary_directory root;
   posix_file_system files;
