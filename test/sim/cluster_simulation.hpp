@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "test/sim/deposed_leaders.hpp"
 #include "test/sim/rare_paths.hpp"
 #include "test/sim/simulated_server.hpp"
 
@@ -84,6 +85,7 @@ public:
   std::set<std::string, std::less<>> prefixed_requests, prefixed_replies;
   nanos last_dial{};
   std::map<std::string, size_t> stream_leaders; // by name: how often a replica began to serve
+  deposed_leaders deposed;
   path_counts paths;
   std::string fault;
 

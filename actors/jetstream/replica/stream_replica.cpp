@@ -532,6 +532,8 @@ bool stream_replica::may_be_succeeded() const {
 }
 
 void stream_replica::begin_drain() {
+  // A successor that misses the relay's note takes stamps, and would share no group with the relay.
+  if (s_.service.inlet().is_about_to_stamp() && !is_finishing_ && !s_.core.is_on_hold()) return;
   if (!handover_.begin_drain(relay_.is_busy() || s_.service.is_in_mid_work(), now()))
     return s_.alarm.not_after(handover_.drains_by());
   if ((handover_.successor() || !is_finishing_) && rules_in_force.relays_messages)

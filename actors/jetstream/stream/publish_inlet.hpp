@@ -57,6 +57,8 @@ public:
   /// For an answer of the kind `receipt`. `refusal`: not empty if the write has failed.
   void send_receipt(std::string_view body, std::string_view refusal);
 
+  /// It takes stamps within a second.
+  bool is_about_to_stamp() const { return !table_ && is_due_for_stamps(); }
   /// nullptr unless it takes stamps.
   const std::shared_ptr<sender_table>& senders() const { return table_; }
   /// The group of its subscriptions.

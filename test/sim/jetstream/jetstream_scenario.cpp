@@ -54,9 +54,12 @@ void watch_logs(cluster_simulation& world, fault_injector& faults, bool removes)
     if (is_in_text("new stream leader for 'B > log'") && !elected.emplace(text).second)
       ++world.paths[rare_path::failover];
     if (is_in_text("new stream leader")) {
-      const std::string_view name = text.substr(text.rfind(" > ") + 3);
-      ++world.stream_leaders[std::string(name.substr(0, name.find('\'')))];
+      const std::string_view rest = text.substr(text.rfind(" > ") + 3);
+      const std::string name(rest.substr(0, rest.find('\'')));
+      ++world.stream_leaders[name];
+      world.deposed.on_lead(host_of_node(node), name);
     }
+    world.deposed.on_line(host_of_node(node), text);
     if (is_in_text("metadata leader") && !elected.emplace(text).second)
       ++world.paths[rare_path::meta_failover];
     if (is_in_text("this node is unfit")) ++world.paths[rare_path::unfit_node];

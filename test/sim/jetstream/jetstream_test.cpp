@@ -214,8 +214,10 @@ TEST_CASE("simulated JetStream: no power cut forks a lazy stream", "[jetstream][
 
 TEST_CASE("simulated JetStream: servers change their release and the level rises",
           "[jetstream][releases][search]") {
-  search_seeds({.nodes = 3, .jetstream_nodes = 3, .replicas = 3, .changes_releases = true},
-               TROUPE_SIM_SEEDS / 2);
+  jetstream_shape shape = three_replicas;
+  shape.changes_releases = true;
+  search_seeds(shape, TROUPE_SIM_SEEDS / 2);
+  check_seed(shape, 154); // with g++, a successor has not heard of a relay without stamps
 }
 
 TEST_CASE("simulated JetStream: starts on old copies of a store", "[jetstream][replicas][search]") {

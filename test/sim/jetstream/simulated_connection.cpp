@@ -20,9 +20,14 @@ nanos next_in_line(event_queue& events, nanos& last_arrival) {
 
 constexpr std::string_view pull_call_prefix = "$JS.API.CONSUMER.MSG.NEXT.";
 
-size_t leaders_of_pulled_stream(cluster_simulation& world, std::string_view subject) {
+std::string pulled_stream(std::string_view subject) {
   subject.remove_prefix(pull_call_prefix.size());
-  return world.stream_leaders[std::string(subject.substr(0, subject.find('.')))];
+  return std::string(subject.substr(0, subject.find('.')));
+}
+
+/// Leaves out the deposed leaders that may still answer, as the later ones may.
+size_t leaders_before_pull(cluster_simulation& world, const std::string& stream) {
+  return world.stream_leaders[stream] - world.deposed.count(stream);
 }
 
 } // namespace
@@ -74,7 +79,8 @@ void simulated_connection::send(const std::string& subject, const std::string& b
   const size_t number = requests_.size();
   requests_.push_back({subject, most_answers});
   if (subject.starts_with(pull_call_prefix))
-    requests_.back().pull.emplace(most_answers, leaders_of_pulled_stream(world_, subject));
+    requests_.back().pull.emplace(most_answers,
+                                  leaders_before_pull(world_, pulled_stream(subject)));
   answers_.clear();
   if (!connect()) return answers_.push_back(std::nullopt);
   if (world_.is_logged)
@@ -122,11 +128,10 @@ bool simulated_connection::deliver(routing::subscription& sub, const routing::me
 void simulated_connection::on_answer(size_t to, std::optional<received_message> answer) {
   if (answer) {
     request& asked = requests_.at(to);
-    const bool is_due =
-        asked.pull
-            ? asked.pull->take(answer->is_status, leaders_of_pulled_stream(world_, asked.subject),
-                               answer->headers.starts_with("NATS/1.0 409 Leadership Change"))
-            : asked.answers_left-- != 0;
+    const bool is_due = asked.pull ? asked.pull->take(
+                            answer->is_status, world_.stream_leaders[pulled_stream(asked.subject)],
+                            answer->headers.starts_with("NATS/1.0 409 Leadership Change"))
+                                   : asked.answers_left-- != 0;
     if (!is_due) world_.fail("a request got an answer too many: " + asked.subject);
   }
   world_.after(next_in_line(world_, last_arrival_here_), [this, to, answer = std::move(answer)] {
