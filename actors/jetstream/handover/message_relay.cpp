@@ -67,7 +67,7 @@ void message_relay::begin(const std::function<void()>& close_service) {
   subjects_.move_to(group);
   probes_.move_to(group);
   // A probe must not find the successor while the messages still come here.
-  if (is_publish_group(group) && !subjects.empty())
+  if (s_.service.inlet().invites_stamps() && !subjects.empty())
     probes_.set_private({publish_probe_subject(group)});
   subjects_.set({subjects.begin(), subjects.end()});
   consumers_.set(of_consumers);

@@ -15,8 +15,14 @@ namespace {
 constexpr std::chrono::seconds announce_group_for{1};
 
 struct due_receipt {
-  std::uint64_t sender, through;
+  std::uint64_t sender, through; // sender 0: for the first record of the table
 };
+
+void add_receipt(commit_log& commits, const due_receipt& due) {
+  std::array<char, sizeof due> body{};
+  std::memcpy(body.data(), &due, sizeof due);
+  commits.after_messages().add(answer_kind::receipt, {}, {}, {body.data(), body.size()});
+}
 
 } // namespace
 
@@ -41,14 +47,17 @@ void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
   const bool had_stamps = std::exchange(table_, nullptr) != nullptr;
   filters_.clear();
   group_ = publish_group(setup_.place.id);
+  const bool has_standby = bus_.shard().core().has_interest(publish_probe_subject(group_));
+  invites_stamps_ |= has_standby;
   if (auto logged = std::make_shared<sender_table>(false, now());
       log != nullptr && log_.emplace(*log).load(stored, *logged, now()))
     return begin_stamps(std::move(logged), true);
   if (const auto& carried = setup_.inherited_publishers;
-      carried && carried->senders && carried->senders->is_settled())
+      carried && carried->senders && carried->senders->is_settled()) {
+    invites_stamps_ = true;
     return begin_stamps(carried->senders, false);
-  if (had_stamps || (is_due_for_stamps() && !follows_relay)
-      || bus_.shard().core().has_interest(publish_probe_subject(group_)))
+  }
+  if (had_stamps || (is_due_for_stamps() && !follows_relay) || has_standby)
     begin_stamps(std::make_shared<sender_table>(commits.committed() == stream_seq{}, now()), false);
 }
 
@@ -58,11 +67,15 @@ void publish_inlet::begin_stamps(std::shared_ptr<sender_table> table, bool is_lo
   ack_start_ = pub_ack_writer(setup_.config.name, setup_.facts.domain).start();
   subjects_.move_to(group_);
   probes_.move_to(group_);
-  if (!log_ || is_logged) return;
+  if (!log_ || is_logged) {
+    invites_stamps_ = true;
+    return;
+  }
   log_->save(*table_, 0, now());
   for (const std::uint64_t sender : table_->senders())
     log_->save(*table_, sender, now());
   commits_->tie_log();
+  if (!invites_stamps_) add_receipt(*commits_, {});
 }
 
 nanos publish_inlet::advance() {
@@ -83,7 +96,7 @@ nanos publish_inlet::advance() {
 
 void publish_inlet::subscribe(const std::set<std::string>& filters) {
   // First, so that no sender sees the subjects without it.
-  if (table_ && !filters.empty()) {
+  if (invites_stamps() && !filters.empty()) {
     const std::string probe = publish_probe_subject(group_);
     probes_.set_private({probe, setup_.config.no_ack ? no_ack_subject(probe) : probe});
   }
@@ -137,10 +150,7 @@ void publish_inlet::seal(bool records) {
   for (const std::uint64_t sender : table_->take_evicted())
     if (log_) log_->forget(sender);
   for (const std::uint64_t sender : table_->take_changed()) {
-    const due_receipt due{sender, table_->seal(sender)};
-    std::array<char, sizeof due> body{};
-    std::memcpy(body.data(), &due, sizeof due);
-    commits_->after_messages().add(answer_kind::receipt, {}, {}, {body.data(), body.size()});
+    add_receipt(*commits_, {sender, table_->seal(sender)});
     if (log_ && records) log_->save(*table_, sender, now());
   }
   if (asked_.empty()) return;
@@ -152,7 +162,13 @@ void publish_inlet::seal(bool records) {
 void publish_inlet::send_receipt(std::string_view body, std::string_view refusal) {
   due_receipt due{};
   std::memcpy(&due, body.data(), sizeof due);
-  send(due.sender, table_->release(due.sender, due.through, refusal));
+  if (due.sender != 0) return send(due.sender, table_->release(due.sender, due.through, refusal));
+  if (!refusal.empty()) return;
+  invites_stamps_ = true;
+  if (commits_ == nullptr) return;
+  subscribe(filters_);
+  bus_.shard().send_interest(); // ahead of the answer to the stream's creation
+  turns_.soon();                // a handover may have waited
 }
 
 void publish_inlet::send(std::uint64_t sender, std::vector<publish_receipt> receipts) {

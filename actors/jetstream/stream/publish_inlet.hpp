@@ -57,8 +57,10 @@ public:
   /// For an answer of the kind `receipt`. `refusal`: not empty if the write has failed.
   void send_receipt(std::string_view body, std::string_view refusal);
 
-  /// It takes stamps within a second.
-  bool is_about_to_stamp() const { return !table_ && is_due_for_stamps(); }
+  /// Its subscriptions include the probe's subject.
+  bool invites_stamps() const { return table_ && invites_stamps_; }
+  /// It does so within a second, or with its next commit.
+  bool is_about_to_stamp() const { return table_ ? !invites_stamps_ : is_due_for_stamps(); }
   /// nullptr unless it takes stamps.
   const std::shared_ptr<sender_table>& senders() const { return table_; }
   /// The group of its subscriptions.
@@ -92,6 +94,9 @@ private:
   std::uint64_t leadership_ = 0;
   nanos stamps_at_ = nanos::max(); // while it announces
   bool has_far_publishers_ = false;
+  /// Not before the table is committed: a next leader without it may take plain publishes, and
+  /// would store those again that their senders hold.
+  bool invites_stamps_ = false;
 };
 
 } // namespace troupe::jetstream
