@@ -203,10 +203,13 @@ result<std::string> store_directory::move_to_quarantine(const std::string& path,
     return std::any_of(entries->begin(), entries->end(),
                        [&](const auto& e) { return e.name == wanted; });
   };
-  std::string target = name;
+  std::string target = name, earlier;
   for (int i = 2; is_taken(target); ++i)
-    target = name + "." + std::to_string(i);
-  if (auto done = files_.rename(path, folder + "/" + target); !done) return done.error();
+    earlier = std::exchange(target, name + "." + std::to_string(i));
+  if (auto done = files_.rename(path, folder + "/" + target); !done) {
+    if (done.error().code != errc::not_found || earlier.empty()) return done.error();
+    target = earlier; // that attempt has failed behind the rename
+  }
   if (auto done = files_.sync_directory(folder); !done) return done.error();
   if (auto done = files_.sync_directory(path.substr(0, path.rfind('/'))); !done)
     return done.error();

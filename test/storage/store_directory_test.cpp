@@ -181,6 +181,20 @@ TEST_CASE("store directory: a removal that has failed behind its rename can be r
   CHECK(open(files)->streams().empty());
 }
 
+TEST_CASE(
+    "store directory: a move to the quarantine that has failed behind its rename is repeated") {
+  troupe::storage::test::faulty_file_system files{1};
+  const auto store = open(files);
+  const uint64_t id = store->create("A", "S", "{}", 1).value().id;
+  files.fail_sync_after = files.calls();
+  REQUIRE_FALSE(store->quarantine(id, "a test"));
+  files.fail_sync_after = UINT64_MAX;
+  const std::string name = files.list("js/troupe/quarantine").value().at(0).name;
+  CHECK(store->quarantine(id, "a test").value().ends_with("/quarantine/" + name + ": a test"));
+  CHECK(files.list("js/troupe/quarantine").value().size() == 1);
+  CHECK_FALSE(store->quarantine(id + 1, "there is no such stream"));
+}
+
 TEST_CASE("store directory: a stream's folder may be a symbolic link") {
   const troupe::storage::test::temporary_directory root;
   posix_file_system files;

@@ -41,11 +41,17 @@ result<void> replace_forked_folder(node_storage& node, const storage::stream_met
                 meta.account, meta.name, ok.error().context);
     }
     if (auto ok = drop_forked_entries(*node.log, group); !ok) return ok;
+  }
+  // Without the folder, that attempt has neither synced the move nor reported it.
+  if (present || !node.disk->list(options.directory)) {
     const auto moved = node.directory->quarantine(
         meta.id, "this replica has forked, and may have confirmed messages that the stream lacks");
-    if (!moved) return moved.error();
-    log::error("Stream '{} > {}': {}", meta.account, meta.name, *moved);
-    node.watch->on_quarantined();
+    if (moved) {
+      log::error("Stream '{} > {}': {}", meta.account, meta.name, *moved);
+      node.watch->on_quarantined();
+    } else if (present || moved.error().code != errc::not_found) {
+      return moved.error();
+    }
   }
   if (auto ok = node.disk->make_directory(options.directory); !ok) return ok;
   return node.directory->update(meta);
