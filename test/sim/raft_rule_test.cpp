@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "test/catch.hpp"
-#include "test/effort.hpp"
 #include "test/sim/seed_search.hpp"
 #include "test/sim/toy_scenario.hpp"
 
@@ -396,7 +395,7 @@ safety_rules all_rules_but(rule_switch rule) {
 } // namespace
 
 TEST_CASE("raft group: all properties hold under random faults", "[raft]") {
-  const test::seed_search search{"RAFT", test::rounds(1500)};
+  const test::seed_search search{"RAFT", 1500}; // a tenth of them may miss a rare path
   decltype(toy_outcome::paths) paths{};
   for (std::uint64_t seed = search.first; seed <= search.last; ++seed) {
     const toy_outcome outcome = run_toy_seed(seed, {}, search.only != 0);
