@@ -2,10 +2,12 @@
 
 import json
 import pathlib
+import signal
 import subprocess
 import unittest
 from typing import Any
 
+from harness.client import pub
 from harness.jetstream import header
 from harness.jetstream_cluster import Node
 from harness.replica_case import ON, ReplicaCase
@@ -67,6 +69,24 @@ class Released(ReplicaCase):
         self.cluster.start()
         self.compare(nodes, expected)
         self.assertNotIn("damaged", self.cluster.log())
+
+    def test_votes_of_a_memory_stream_and_fences_of_acks(self) -> None:
+        """M has had seven terms. The consumer C of S has two jobs out, and its namesake had delivered the first."""
+        nodes = self.plan([ON] * 3)
+        expected = self.unpack("survivors-1.tar.gz")
+        self.cluster.start()
+        self.compare(nodes, expected["streams"])
+        name = self.group("M")["raft_group"]
+        term = self.leader("M").server.json(f"/raftz?acc=$G&group={name}")["$G"][name]["term"]
+        self.assertGreater(term, expected["term"])  # without the votes it would begin anew
+        silent, a, lost = nodes[-1], self.at(nodes[0]), self.reader(nodes[0])
+        silent.server.signal(signal.SIGSTOP)
+        # The repeats of a shard arrive together, so the end of the pull follows the repeated acks.
+        a.c.send(b"".join(pub(reply, "+ACK") for reply in expected["acks"]) + pub("$JS.API.CONSUMER.MSG.NEXT.S.C", "1", lost.inbox))
+        self.assertEqual(lost.next().status, "409 Leadership Change")
+        self.kill(silent)
+        info = a.insist("$JS.API.CONSUMER.INFO.S.C")
+        self.assertEqual((info["num_ack_pending"], info["ack_floor"]["stream_seq"]), (1, 0))
 
     def test_the_file_peers_shows_stores_from_before_it(self) -> None:
         """It is that of n0, and has marks of n1 and n2."""
