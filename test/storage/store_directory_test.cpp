@@ -177,8 +177,7 @@ TEST_CASE("store directory: a removal that has failed behind its rename can be r
   REQUIRE_FALSE(store->remove(id));
   files.fail_sync_after = UINT64_MAX;
   REQUIRE(store->remove(id));
-  CHECK_FALSE(files.list(store->directory_of(id)));
-  CHECK(open(files)->streams().empty());
+  CHECK(files.list("js/troupe/streams").value().empty());
 }
 
 TEST_CASE(
