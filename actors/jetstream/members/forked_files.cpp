@@ -42,8 +42,10 @@ result<void> replace_forked_folder(node_storage& node, const storage::stream_met
     }
     if (auto ok = drop_forked_entries(*node.log, group); !ok) return ok;
   }
-  // Without the folder, that attempt has neither synced the move nor reported it.
-  if (present || !node.disk->list(options.directory)) {
+  const auto folder = node.disk->list(options.directory);
+  if (!folder && folder.error().code != errc::not_found) return folder.error();
+  // Without the folder, that attempt may have neither synced the move nor reported it.
+  if (present || !folder) {
     const auto moved = node.directory->quarantine(
         meta.id, "this replica has forked, and may have confirmed messages that the stream lacks");
     if (moved) {
