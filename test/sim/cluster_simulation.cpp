@@ -203,9 +203,12 @@ void cluster_simulation::on_line(simulated_end& from, std::string_view line) {
       && !std::exchange(from.has_introduced, true))
     on_introduction(from, line.substr(sizeof "INFO"));
   from.is_compressed = from.is_compressed || line.find("sNaPpY") != line.npos;
+  from.has_given_up = from.has_given_up || line.find("-ERR 'Stale") != line.npos;
   const auto is_text = [](char c) { return c >= ' ' && c <= '~'; };
   if (!line.starts_with("-ERR") || (from.is_compressed && !std::ranges::all_of(line, is_text)))
     return;
+  // As on nats-server, an error in place of the CONNECT is a violation.
+  if (from.other->has_given_up && line.find("Authorization Violation") != line.npos) return;
   if (line.find("Stale") != line.npos) ++paths[rare_path::stale_link];
   else if (line.find("cluster name") == line.npos && line.find("Duplicate") == line.npos
            && line.find("Authentication Timeout") == line.npos)

@@ -421,7 +421,7 @@ void fault_injector::exceed_limits(size_t node, nanos duration) {
 bool fault_injector::explains(size_t node, std::string_view text) const {
   const auto says = [text](std::string_view part) { return text.find(part) != text.npos; };
   if (!failures_.empty() && says(injected_failure().what())) return true;
-  if (failures_.contains({node, rare_path::failed_stream})
+  if ((failures_.contains({node, rare_path::failed_stream}) || erring_.contains(node))
       && says("is tried again: the stream failed"))
     return true;
   if (restored_.contains(node) && !says("has forked")
