@@ -81,6 +81,8 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
     job.carried.files = restored->memory;
     setup.awaits_catalog = restored->awaits_catalog;
   }
+  if (std::holds_alternative<release_copy>(job.order))
+    setup.awaits_catalog = parts.tools->cluster->level.get() >= held_publishes.since;
   const auto place = place_of(*parts.storage, job.stream.meta, setup.config, job.carried.files);
   if (!place) return place.error();
   job.files = setup.files = place->files;
