@@ -273,7 +273,7 @@ TEST_CASE("manager orders: the whole catalog drops the groups that it and the st
     for (const std::uint64_t id : {11U, 12U}) // stored twice
       REQUIRE(f.parts.storage->directory->create(
           {id, "A", "UNLISTED", config_text("UNLISTED"), 0, {}, value(ordered_domain), id}));
-    for (const std::uint64_t id : {1U, 10U, 11U, 12U, 13U, 14U}) {
+    for (const std::uint64_t id : {1U, 9U, 10U, 11U, 12U, 13U, 14U}) {
       storage::log_write first{.group = raft::group_id{id}};
       first.newest_members = {nodes({1, 2, 3}), {}};
       if (id != 14) first.checkpoint.emplace();
@@ -288,7 +288,9 @@ TEST_CASE("manager orders: the whole catalog drops the groups that it and the st
     return ids;
   };
   f.apply({}, false);
-  CHECK(groups().size() == 6);
-  f.apply({assignment(10, "LISTED", nodes({2, 3}))});
+  CHECK(groups().size() == 7);
+  f.parts.catalog->accounts["A"].is_open = false;
+  f.apply({assignment(9, "LEFT", nodes({2, 3})),
+           assignment(10, "LISTED", nodes({1, 2, 3}), R"(,"storage":"memory")")});
   CHECK(groups() == std::vector<std::uint64_t>{1, 10, 11, 12});
 }
