@@ -203,7 +203,8 @@ void cluster_simulation::on_line(simulated_end& from, std::string_view line) {
       && !std::exchange(from.has_introduced, true))
     on_introduction(from, line.substr(sizeof "INFO"));
   from.is_compressed = from.is_compressed || line.find("sNaPpY") != line.npos;
-  from.has_given_up = from.has_given_up || line.find("-ERR 'Stale") != line.npos;
+  if (line.find("-ERR 'Stale Leaf Node Connection - Closing") != line.npos)
+    from.has_given_up = true;
   const auto is_text = [](char c) { return c >= ' ' && c <= '~'; };
   if (!line.starts_with("-ERR") || (from.is_compressed && !std::ranges::all_of(line, is_text)))
     return;

@@ -51,7 +51,7 @@ struct simulated_end {
   bool throws = false;            // at the next read
   bool is_compressed = false;     // its lines are S2, where only literals can be read
   bool has_introduced = false;    // the dialer of a route has sent its INFO
-  bool has_given_up = false;      // it has called its connection stale
+  bool has_given_up = false;      // a leaf node has waited in vain for the hub's handshake
 
   std::vector<std::function<void()>> withheld;
   /// Set at the end of a client, whose `server` is the one that it has dialed.
