@@ -209,10 +209,11 @@ bool shard_actor::publish_private(const message& m, producer* from, const reques
 }
 
 bool shard_actor::publish_parsed(const message& m, producer* from, const request_chain* chain) {
-  if (guard_ != nullptr && guard_->takes(m)) [[unlikely]]
-    return true;
-  if (queue_target_set_) [[unlikely]]
-    forget_queue_targets();
+  // Two rare cases share one branch.
+  if ((std::bit_cast<uintptr_t>(guard_) | queue_target_set_) != 0) [[unlikely]] {
+    if (guard_ != nullptr && guard_->takes(m)) return true;
+    if (queue_target_set_) forget_queue_targets();
+  }
   const match_result& r = core_.match(m.subject);
   if (r.remote_plain > all_places_) [[unlikely]]
     return publish_diverted(m, from, chain);
@@ -221,7 +222,7 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
   bool delivered = deliver_plain(r, m);
   for (const queue_match& q : r.queues)
     delivered |= is_publish_group(q.name) ? publish_to_stream(r, q, m) : deliver_queue(q, m, 0);
-  if (!delivered && !m.reply.empty() && r.empty()) [[unlikely]]
+  if (!m.reply.empty() && !delivered && r.empty()) [[unlikely]]
     publish_sender::on_no_responders(*this, m.subject);
   if (m.hurry != haste::none) [[unlikely]]
     report_kept_up(r, m);
@@ -230,6 +231,9 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
       return publish_to_services(m, r.remote_plain, delivered, from, chain);
     return publish_watched(m, r.remote_plain, from, chain);
   }
+  if ((r.remote_plain | queue_target_set_ | std::bit_cast<uintptr_t>(m.watch)) == 0
+      && expired_.empty())
+    return delivered;
   if (m.watch && delivered) [[unlikely]]
     m.watch->took();
   if (r.remote_plain | queue_target_set_) {
