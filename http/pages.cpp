@@ -232,7 +232,7 @@ observe::health_snapshot pages::healthz(const health_request& request) {
   const auto writes = check_write_lanes(lane_board::report(steady_now()), request.js_meta_only);
   if (!writes) add_stream_health(health, request, writes.error());
   if (health.status_code != 200) return health;
-  // The server may count as unfit a moment before any of that shows.
+  // A server is unfit after 5 s, but its write counts as stuck only after 10 s.
   health_request readiness;
   readiness.js_server_only = true;
   if (const auto ready = source_.health(readiness); ready.status_code != 200)

@@ -231,6 +231,7 @@ bool shard_actor::publish_parsed(const message& m, producer* from, const request
       return publish_to_services(m, r.remote_plain, delivered, from, chain);
     return publish_watched(m, r.remote_plain, from, chain);
   }
+  // Saves instructions: most messages need none of the steps below.
   if ((r.remote_plain | queue_target_set_ | std::bit_cast<uintptr_t>(m.watch)) == 0
       && expired_.empty())
     return delivered;

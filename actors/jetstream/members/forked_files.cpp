@@ -44,7 +44,7 @@ result<void> replace_forked_folder(node_storage& node, const storage::stream_met
   }
   const auto folder = node.disk->list(options.directory);
   if (!folder && folder.error().code != errc::not_found) return folder.error();
-  // Without the folder, that attempt may have neither synced the move nor reported it.
+  // An earlier attempt may have moved the folder, and failed before its sync and report.
   if (present || !folder) {
     const auto moved = node.directory->quarantine(
         meta.id, "this replica has forked, and may have confirmed messages that the stream lacks");

@@ -57,9 +57,9 @@ public:
   /// For an answer of the kind `receipt`. `refusal`: not empty if the write has failed.
   void send_receipt(std::string_view body, std::string_view refusal);
 
-  /// Its subscriptions include the probe's subject.
+  /// Returns whether the inlet subscribes to the probe's subject, which makes senders stamp.
   bool invites_stamps() const { return table_ && invites_stamps_; }
-  /// It does so within a second, or with its next commit.
+  /// Returns whether the inlet will invite stamps within a second, or after its next commit.
   bool is_about_to_stamp() const { return table_ ? !invites_stamps_ : is_due_for_stamps(); }
   /// nullptr unless it takes stamps.
   const std::shared_ptr<sender_table>& senders() const { return table_; }
@@ -94,8 +94,8 @@ private:
   std::uint64_t leadership_ = 0;
   nanos stamps_at_ = nanos::max(); // while it announces
   bool has_far_publishers_ = false;
-  /// Not before the table is committed: a next leader without it may take plain publishes, and
-  /// would store those again that their senders hold.
+  /// Set once the table is committed. A successor without the table may take plain publishes, and
+  /// would store a sender's repeats twice.
   bool invites_stamps_ = false;
 };
 

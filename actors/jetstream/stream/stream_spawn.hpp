@@ -109,8 +109,8 @@ struct stream_setup {
   std::shared_ptr<carried_publishers> inherited_publishers{};
   std::unique_ptr<stream_role> (*make_role)(const role_parts&) = nullptr;
   std::unique_ptr<stream_observer> (*make_observer)(stream_setup&) = nullptr;
-  /// It was restored or imported, and takes no publishes until it has its place, and so can take
-  /// their stamps.
+  /// A restored or imported stream subscribes only after the catalog has adopted it, since stamps
+  /// need its id.
   bool awaits_catalog = false;
 };
 
