@@ -1,5 +1,7 @@
 #include "actors/raft/beat_listener.hpp"
 
+#include "protocol/raft/names.hpp"
+
 namespace troupe::raft {
 
 void beat_listener::start(std::string_view server_id, const std::string& cluster) {
