@@ -25,6 +25,7 @@
 #include "storage/consumer/consumer_replay.hpp"
 #include "storage/consumer_state.hpp"
 #include "storage/files/file_system.hpp"
+#include "storage/stream_metadata.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::storage {
@@ -85,11 +86,16 @@ public:
   static result<std::unique_ptr<consumer_log>>
   open_replicated(file_system& files, const std::string& directory, data_key_ptr key = {});
 
-  /// What open() found, in the order of the numbers. Gives it away: the log does not keep it.
-  /// A replicated log gives a copy of its current state.
-  std::vector<stored_consumer> take_consumers() {
+  // What open() found, in the order of the numbers. Only one of these calls gets it, since the log
+  // does not keep it. A replicated log gives a copy of its current state.
+
+  log_content take_content() { return log_content(take_entries()); }
+  std::vector<stored_consumer> take_consumers() { return take_content().consumers; }
+  /// Returns consumers and metadata as they are stored, for another log.
+  std::vector<stored_consumer> take_entries() {
     return replayed_ ? replayed_->copy() : std::move(consumers_);
   }
+
   /// For the server's log: each damage with its file and offset, and each consumer that it hit.
   const std::vector<std::string>& notes() const { return notes_; }
 
@@ -139,6 +145,13 @@ public:
   /// The last entry that has changed the log, and the consumers as of that.
   raft::log_position mark() const { return mark_; }
   const consumer_replay& replayed() const { return *replayed_; }
+  /// Calls visit(const stored_consumer&) for each of them, without its pending messages.
+  template <class F>
+  void visit_consumers(F visit) const {
+    replayed_->visit([&](const stored_consumer& one) {
+      if (!is_metadata(one.name)) visit(one);
+    });
+  }
   /// Drops what is staged. Changes of the present consumers are staged from now on.
   void lead();
   bool has_staged_changes() const { return !changes_.empty(); }

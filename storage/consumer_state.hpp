@@ -54,7 +54,4 @@ struct stored_consumer {
   bool operator==(const stored_consumer&) const = default;
 };
 
-/// An entry of the log with such a name is no consumer, but other state of the stream.
-constexpr bool is_pseudo_consumer(std::string_view name) { return name.starts_with('>'); }
-
 } // namespace troupe::storage

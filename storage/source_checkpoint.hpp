@@ -1,11 +1,10 @@
-// The entry of a consumer log that says how far the sources of its stream have come.
+// The entry of `stream_metadata` that says how far the sources of its stream have come.
 //
 // Pure.
 #pragma once
 
 #include <span>
 #include <string>
-#include <string_view>
 
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/jetstream/source_header.hpp"
@@ -13,10 +12,7 @@
 
 namespace troupe::storage {
 
-/// No consumer can have it.
-inline constexpr std::string_view source_checkpoint_name = ">sources";
-
-/// The entry's configuration. The positions hold at the stream's sequence `last`.
+/// The entry's text. The positions hold at the stream's sequence `last`.
 inline std::string write_source_checkpoint(stream_seq last,
                                            std::span<const source_position> positions) {
   std::string text = std::to_string(value(last));

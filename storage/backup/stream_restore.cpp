@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/invariant.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "storage/backup/archive_documents.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/import/go_format.hpp"
 #include "storage/import/go_stream.hpp"
-#include "storage/source_checkpoint.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -225,6 +225,7 @@ result<void> write_restored_consumers(file_system& files, const store_options& o
   auto log = consumer_log::open(files, options.directory, last, options.key);
   if (!log) return log.error();
   for (stored_consumer& consumer : consumers) {
+    invariant(outlasts(consumer, stream_passage::backup));
     fit_to_stream(consumer.state, last);
     (*log)->reset((*log)->create(consumer.name, consumer.config, consumer.created), consumer.state);
   }
@@ -243,7 +244,7 @@ result<void> stream_restore::finish() {
   for (auto& [name, consumer] : consumers_)
     consumers.push_back(std::move(consumer));
   if (!source_positions_.empty())
-    consumers.push_back({{}, std::string(source_checkpoint_name), source_positions_, 0, {}});
+    consumers.push_back(make_metadata(metadata_kind::sources, source_positions_));
   if (auto ok = write_restored_consumers(files_, options_, store_->state().last, consumers); !ok)
     return ok;
   missing_ = announced_.messages - std::min(announced_.messages, store_->totals().messages);

@@ -1,47 +1,38 @@
 #include "storage/replica/erasure_list.hpp"
 
-#include <string_view>
 #include <utility>
 
 namespace troupe::storage {
 namespace {
 
-constexpr std::string_view erasure_list_name = ">erased";
-
-/// The consumer sequence counts the erasures, and the time is the index of the entry.
-std::vector<pending_message> pending_erasures(const consumer_replay& consumers) {
-  for (stored_consumer& one : consumers.copy())
-    if (one.name == erasure_list_name) return std::move(one.state.pending);
-  return {};
+/// A mark's count numbers the erasures, and its value is the index of the entry.
+std::vector<metadata_mark> erasure_marks(const consumer_replay& consumers) {
+  auto list = log_content(consumers.copy()).metadata.find_marks(metadata_kind::erased);
+  return list ? std::move(list->marks) : std::vector<metadata_mark>();
 }
 
 } // namespace
 
 void list_erasures(consumer_log& log, std::span<const stream_seq> erased, raft::log_index entry) {
-  consumer_number list{};
-  std::uint64_t count = 0;
-  log.replayed().visit([&](const stored_consumer& one) {
-    if (one.name != erasure_list_name) return;
-    list = one.number;
-    count = value(one.state.delivered.consumer);
-  });
-  if (list == consumer_number{}) list = log.create(erasure_list_name, {}, 0);
-
+  constexpr metadata_kind kind = metadata_kind::erased;
+  metadata_marks list = stream_metadata::outline(log.replayed(), kind)
+                            .find_marks(kind)
+                            .value_or(metadata_marks{metadata_writer(kind)});
+  std::uint64_t count = list.highest_count;
   const std::uint64_t total = count + erased.size();
   if (total / least_listed_erasures != count / least_listed_erasures)
-    for (const pending_message& old : pending_erasures(log.replayed()))
-      if (total - value(old.consumer) >= least_listed_erasures) log.acked(list, old.stream);
+    for (const metadata_mark& old : erasure_marks(log.replayed()))
+      if (total - old.count >= least_listed_erasures) list.entry.erase(log, old.key);
   for (const stream_seq sequence : erased)
-    log.delivered(list, sequence, consumer_seq{++count}, static_cast<std::int64_t>(value(entry)),
-                  1);
+    list.entry.put(log, {sequence, static_cast<std::int64_t>(value(entry)), ++count});
 }
 
 std::vector<listed_erasure> listed_erasures(const consumer_replay& consumers) {
-  const std::vector<pending_message> pending = pending_erasures(consumers);
+  const std::vector<metadata_mark> marks = erasure_marks(consumers);
   std::vector<listed_erasure> all;
-  all.reserve(pending.size());
-  for (const pending_message& one : pending)
-    all.push_back({one.stream, raft::log_index{static_cast<std::uint64_t>(one.time)}});
+  all.reserve(marks.size());
+  for (const metadata_mark& one : marks)
+    all.push_back({one.key, raft::log_index{static_cast<std::uint64_t>(one.value)}});
   return all;
 }
 

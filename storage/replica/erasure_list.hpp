@@ -1,7 +1,7 @@
 // The latest erasures of a replicated stream, for replicas that miss their entries: a slice only
 // says that a message is gone.
 //
-// They are the pending messages of the pseudo-consumer `>erased`. So all replicas have the same
+// They are an entry of `stream_metadata`. So all replicas have the same
 // list, and each snapshot carries it.
 //
 // No I/O. Owned by the stream's reactor.

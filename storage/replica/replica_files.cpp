@@ -16,12 +16,11 @@ replica_files::~replica_files() { store_.record(nullptr); }
 
 file_marks replica_files::marks() const { return {store_.mark(), log_.mark()}; }
 
-std::vector<stored_consumer> replica_files::consumers() const { return log_.replayed().copy(); }
+std::vector<stored_consumer> replica_files::entries() const { return log_.replayed().copy(); }
 
 std::size_t replica_files::consumer_count() const {
   std::size_t count = 0;
-  log_.replayed().visit(
-      [&](const stored_consumer& one) { count += is_pseudo_consumer(one.name) ? 0 : 1; });
+  log_.visit_consumers([&](const stored_consumer&) { ++count; });
   return count;
 }
 

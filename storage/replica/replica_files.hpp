@@ -59,9 +59,11 @@ public:
 
   /// As staged.
   file_marks marks() const;
-  /// As of the last entry that was taken or applied, in the order of their numbers.
-  std::vector<stored_consumer> consumers() const;
-  /// Without pseudo-consumers. O(consumers).
+  /// Returns the consumer log as of the last entry that was taken or applied.
+  log_content content() const { return log_content(entries()); }
+  /// Returns the same as it is stored.
+  std::vector<stored_consumer> entries() const;
+  /// O(consumers).
   std::size_t consumer_count() const;
   /// True once after an entry with an erasure was taken or applied, or a snapshot with one was
   /// installed.

@@ -144,7 +144,7 @@ result<search_result> replica_files::apply_slice(std::string_view slice, std::ui
 
 std::string replica_files::snapshot() const {
   std::string bytes;
-  format::put_consumers(bytes, encode_consumers(consumers()));
+  format::put_consumers(bytes, encode_consumers(entries()));
   format::put_digest(bytes, digest_of(store_));
   return bytes;
 }

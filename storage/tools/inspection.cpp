@@ -10,7 +10,6 @@
 #include "protocol/json/writer.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/journal.hpp"
-#include "storage/source_checkpoint.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -176,11 +175,9 @@ result<void> read_inspected_consumers(dry_run_file_system& files, inspected_stre
                                       stream.meta.key, extent_rule::skip);
   if (!log) return log.error();
   stream.damage.insert(stream.damage.end(), (*log)->notes().begin(), (*log)->notes().end());
-  stream.consumers = (*log)->take_consumers();
-  stream.has_source_checkpoint = std::ranges::any_of(
-      stream.consumers, [](const stored_consumer& c) { return c.name == source_checkpoint_name; });
-  std::erase_if(stream.consumers,
-                [](const stored_consumer& c) { return is_pseudo_consumer(c.name); });
+  log_content content = (*log)->take_content();
+  stream.consumers = std::move(content.consumers);
+  stream.has_source_checkpoint = content.metadata.find_text(metadata_kind::sources).has_value();
   return {};
 }
 

@@ -267,11 +267,9 @@ private:
 
   stored_consumer source_checkpoint() const {
     const go_sources& sources = theirs_.sources;
-    stored_consumer checkpoint;
-    checkpoint.name = source_checkpoint_name;
-    checkpoint.config =
-        write_source_checkpoint(std::min(sources.last, messages_.last), sources.positions);
-    return checkpoint;
+    return make_metadata(
+        metadata_kind::sources,
+        write_source_checkpoint(std::min(sources.last, messages_.last), sources.positions));
   }
 
   void add_notes(const go_stream_end& end) {

@@ -118,9 +118,9 @@ TEST_CASE("repeated acks: after a leader that keeps no fences, all messages so f
   REQUIRE(files.make_directory("/s"));
   const auto log = storage::consumer_log::open(files, "/s", stream_seq{7});
   REQUIRE(log);
-  CHECK(activity_log(log->get(), {}, stream_seq{7}).fence("C") == stream_seq{});
+  CHECK(activity_log(log->get(), storage::log_content(), stream_seq{7}).fence("C") == stream_seq{});
   entry.number = (*log)->create(entry.name, "", 0);
-  activity_log fences(log->get(), {&entry, 1}, stream_seq{7});
+  activity_log fences(log->get(), storage::log_content({entry}), stream_seq{7});
   fences.raise_fence("C", stream_seq{9});
   CHECK(fences.fence("C") == stream_seq{9});
   CHECK(fences.fence("D") == stream_seq{7});

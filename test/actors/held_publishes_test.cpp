@@ -85,7 +85,7 @@ struct hold_bench : routing::hold_port {
   void change_leader() {
     ++leadership;
     table.emplace(false, now);
-    REQUIRE(records.emplace(*log).load(log->take_consumers(), *table, now));
+    REQUIRE(records.emplace(*log).load(log->take_content().metadata, *table, now));
   }
 
   hold_core::nanos now = 10h;
@@ -161,7 +161,7 @@ TEST_CASE_METHOD(hold_bench, "held publishes: losses and disorder change no answ
   settle();
   CHECK(answers == expected);
   CHECK(stored.size() == 500);
-  CHECK(log->take_consumers().size() < 16);
+  CHECK(log->take_entries().size() < 16);
 }
 
 TEST_CASE_METHOD(hold_bench, "held publishes: only a confirmation ends a stall") {

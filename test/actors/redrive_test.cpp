@@ -234,7 +234,7 @@ TEST_CASE("redrive: a batch takes four requests, and leaves nothing in the log")
   f.s.set->remove("C");
   REQUIRE(f.s.log->take_job()->run());
   CHECK(
-      (*storage::consumer_log::open(f.s.files, "/s", stream_seq{f.jobs()}))->take_consumers().size()
+      (*storage::consumer_log::open(f.s.files, "/s", stream_seq{f.jobs()}))->take_entries().size()
       == 2);
 }
 

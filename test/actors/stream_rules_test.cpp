@@ -34,7 +34,7 @@ struct copy_bench final : stream_port {
     log = std::move(*storage::consumer_log::open(f.files, "/s", f.core->store().totals().last));
     sources.emplace(source_host{*f.core, *this, "A", ""}, log.get());
     sources->configure();
-    for (const storage::stored_consumer& one : log->take_consumers())
+    for (const auto& one : log->take_content().metadata.texts(storage::metadata_kind::sources))
       sources->load(one);
   }
   /// Runs until it asks its origin.

@@ -45,7 +45,7 @@ std::string outcome_of(std::string_view archive, size_t piece) {
   const auto log = consumer_log::open(files, options.directory, state.last);
   require(log && (*log)->notes().empty());
   return std::to_string(state.bytes) + ' ' + std::to_string(value(state.last)) + ' '
-         + std::to_string((*log)->take_consumers().size());
+         + std::to_string((*log)->take_entries().size());
 }
 
 } // namespace

@@ -43,14 +43,14 @@ struct stored_case {
     require(replace_file(files, "r/consumers.log", log));
     const auto first = consumer_log::open(files, "r", stream_seq{1000}, key);
     if (!first) return;
-    auto before = (*first)->take_consumers();
+    auto before = (*first)->take_entries();
     if (!before.empty()) {
       (*first)->update(before[0].number, before[0].config = "changed");
       require((*first)->take_job()->run());
     }
     const auto second = consumer_log::open(files, "r", stream_seq{1000}, key);
     require(second && (*second)->notes().empty());
-    const auto after = (*second)->take_consumers();
+    const auto after = (*second)->take_entries();
     require(after.size() == before.size());
     for (size_t i = 0; i < after.size(); ++i)
       require(after[i].name == before[i].name && after[i].config == before[i].config

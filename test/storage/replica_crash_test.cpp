@@ -94,10 +94,6 @@ private:
   static std::string tag_of(stream_seq sequence) {
     return "message " + std::to_string(value(sequence)) + "th.";
   }
-  static std::vector<stored_consumer> real(std::vector<stored_consumer> all) {
-    std::erase_if(all, [](const stored_consumer& one) { return is_pseudo_consumer(one.name); });
-    return all;
-  }
 
   static void fetch(const stream_store& store, std::optional<stream_seq> missing) {
     if (missing) (void)store.prefetch(stream_seq{*missing})();
@@ -150,7 +146,7 @@ private:
     contents_.push_back(one.replica.content());
     erased_.insert(erased_.end(), erasing_.begin(), erasing_.end());
     erasing_.clear();
-    REQUIRE(real(contents_.back().consumers) == as_stored(consumers_.model));
+    REQUIRE(log_content(contents_.back().consumers).consumers == as_stored(consumers_.model));
     REQUIRE(tidy(one));
   }
 
@@ -277,7 +273,7 @@ private:
     leader_ = static_cast<size_t>(&next - members_.data());
     ++term_;
     next.replica.files->lead();
-    consumers_.adopt(real(next.replica.files->consumers()));
+    consumers_.adopt(next.replica.files->content().consumers);
     ++counts_["change of leader"];
   }
 

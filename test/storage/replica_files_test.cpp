@@ -77,13 +77,13 @@ TEST_CASE("replica: a file takes the mark of the last entry that has changed it"
   CHECK_FALSE(two.leader.files->has_message_changes());
   CHECK(two.leader.files->has_consumer_changes());
   CHECK(two.leader.log->take_job() == nullptr);
-  CHECK(two.leader.files->consumers().empty());
+  CHECK(two.leader.files->entries().empty());
   two.replicate();
   two.replicate();
   REQUIRE(two.follower.open());
   for (const test_replica* one : {&two.leader, &two.follower}) {
     CHECK(one->files->marks() == file_marks{position(1), position(2)});
-    CHECK(one->files->consumers().size() == 2);
+    CHECK(one->files->entries().size() == 2);
     CHECK(one->files->consumer_count() == 1);
   }
   CHECK(two.follower.store->take_job() != nullptr); // vouches for the last one
@@ -335,7 +335,7 @@ TEST_CASE("replica: a crash leaves the old consumers with their mark, or the ins
     replica_pair two{0, seed};
     const consumer_number first = two.leader.log->create("OLD", "{}", 0);
     two.replicate();
-    const auto old = two.leader.files->consumers();
+    const auto old = two.leader.files->entries();
     two.leader.log->remove(first);
     for (int i = 0; i < 3; ++i)
       two.leader.log->create("NEW", std::string(seed % 2 == 0 ? 600 : 30'000, 'x'), 0);
@@ -346,7 +346,7 @@ TEST_CASE("replica: a crash leaves the old consumers with their mark, or the ins
     REQUIRE(two.follower.open());
     const bool is_new = two.follower.files->marks().consumers == position(2);
     CHECK(two.follower.files->marks().consumers == position(is_new ? 2 : 1));
-    CHECK(two.follower.files->consumers() == (is_new ? two.leader.files->consumers() : old));
+    CHECK(two.follower.files->entries() == (is_new ? two.leader.files->entries() : old));
     (is_new ? saw_new : saw_old) = true;
   }
   CHECK((saw_old && saw_new));
@@ -362,7 +362,7 @@ TEST_CASE(
   }
   REQUIRE(two.follower.open());
   REQUIRE(two.follower.files->marks().consumers == position(5));
-  CHECK(two.follower.files->consumers()[0].state.pending.size() == 5); // beyond the stream's end
+  CHECK(two.follower.files->entries()[0].state.pending.size() == 5); // beyond the stream's end
   if (GENERATE(false, true)) two.disk.flip("s/consumers.log", uint64_t{8} * 130);
   else REQUIRE(consumer_log::open(two.disk, "s", stream_seq{5}));
   for (int starts = 0; starts < 2; ++starts) {

@@ -109,7 +109,7 @@ struct test_replica {
 
   replica_content content() const {
     const store_state now = store->totals();
-    replica_content all{{}, now.first, now.last, now.bytes, now.last_time, files->consumers()};
+    replica_content all{{}, now.first, now.last, now.bytes, now.last_time, files->entries()};
     std::string buffer;
     for (stream_seq at = now.first; at <= now.last; at = store->next_live(at + 1)) {
       const auto where = store->place_later(at)();

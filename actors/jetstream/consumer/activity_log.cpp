@@ -9,9 +9,9 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::string_view activity_entry_name = ">active";
-/// No consumer has the number 0. The time of its last ack counts the resets, in seconds.
-constexpr std::int64_t time_of_one_reset = 1'000'000'000;
+/// No consumer has the number 0, so its keys are free. This one counts the resets.
+constexpr stream_seq resets_key{1};
+constexpr std::int64_t value_of_one_reset = 1'000'000'000;
 
 stream_seq activity_key(storage::consumer_number of, activity what) {
   return stream_seq{2 * value(of) + static_cast<std::uint64_t>(what)};
@@ -27,30 +27,29 @@ stream_seq fence_key(std::string_view name) { return common_fence_key + 1 + crc3
 
 } // namespace
 
-activity_log::activity_log(storage::consumer_log* log,
-                           std::span<const storage::stored_consumer> stored, stream_seq last)
+activity_log::activity_log(storage::consumer_log* log, const storage::log_content& stored,
+                           stream_seq last)
     : log_(log) {
-  const auto own = std::ranges::find(stored, activity_entry_name, &storage::stored_consumer::name);
-  if (own == stored.end()) return;
-  entry_ = own->number;
+  const auto own = stored.metadata.find_marks(storage::metadata_kind::active);
+  if (!own) return;
+  entry_ = own->entry;
   // A leader of an older release may have removed, replaced or reset a consumer meanwhile.
-  std::map<std::uint64_t, std::int64_t> created{{0, 0}};
-  for (const storage::stored_consumer& one : stored)
+  std::map<std::uint64_t, std::int64_t> created;
+  for (const storage::stored_consumer& one : stored.consumers)
     if (one.state.delivered.consumer != storage::consumer_seq{})
       created[value(one.number)] = one.created;
-  for (const storage::pending_message& m : own->state.pending) {
-    const auto consumer = created.find(value(m.stream) / 2);
-    if (m.stream >= common_fence_key) fences_[m.stream] = stream_seq{value(m.consumer) - 1};
-    else if (consumer != created.end() && m.time >= consumer->second) times_[m.stream] = m.time;
-    else if (log_ != nullptr) log_->acked(entry_, m.stream);
+  for (const storage::metadata_mark& m : own->marks) {
+    const auto consumer = created.find(value(m.key) / 2);
+    if (m.key == resets_key) resets_ = m.value / value_of_one_reset;
+    else if (m.key >= common_fence_key) fences_[m.key] = stream_seq{m.count - 1};
+    else if (consumer != created.end() && m.value >= consumer->second) times_[m.key] = m.value;
+    else if (log_ != nullptr) entry_.erase(*log_, m.key);
   }
   if (log_ != nullptr && !fences_.contains(common_fence_key)) write_fence(common_fence_key, last);
 }
 
 void activity_log::create_entry() {
-  if (entry_ != storage::consumer_number{}) return;
-  entry_ = log_->create(activity_entry_name, "", 0);
-  write_fence(common_fence_key, {});
+  if (!entry_.exists()) write_fence(common_fence_key, {});
 }
 
 std::int64_t activity_log::last(storage::consumer_number of, activity what) const {
@@ -61,22 +60,19 @@ std::int64_t activity_log::last(storage::consumer_number of, activity what) cons
 void activity_log::write(storage::consumer_number of, activity what, std::int64_t now) {
   create_entry();
   times_[activity_key(of, what)] = now;
-  log_->delivered(entry_, activity_key(of, what), storage::consumer_seq{1}, now, 1);
+  entry_.put(*log_, {activity_key(of, what), now});
 }
 
 void activity_log::forget(storage::consumer_number of) {
-  if (of == storage::consumer_number{}) return;
   for (const activity what : {activity::delivery, activity::ack})
     if (times_.erase(activity_key(of, what)) != 0 && log_ != nullptr)
-      log_->acked(entry_, activity_key(of, what));
-}
-
-std::uint64_t activity_log::resets() const {
-  return static_cast<std::uint64_t>(last({}, activity::ack) / time_of_one_reset);
+      entry_.erase(*log_, activity_key(of, what));
 }
 
 void activity_log::count_reset() {
-  if (log_ != nullptr) write({}, activity::ack, last({}, activity::ack) + time_of_one_reset);
+  if (log_ == nullptr) return;
+  create_entry();
+  entry_.put(*log_, {resets_key, ++resets_ * value_of_one_reset});
 }
 
 stream_seq activity_log::fence(std::string_view name) const {
@@ -95,13 +91,13 @@ void activity_log::raise_fence(std::string_view name, stream_seq delivered) {
   const auto lowest = std::min_element(std::next(fences_.begin()), fences_.end(),
                                        [](auto& a, auto& b) { return a.second < b.second; });
   write_fence(common_fence_key, std::max(fences_.begin()->second, lowest->second));
-  log_->acked(entry_, lowest->first);
+  entry_.erase(*log_, lowest->first);
   fences_.erase(lowest);
 }
 
 void activity_log::write_fence(stream_seq key, stream_seq fence) {
   fences_[key] = fence;
-  log_->delivered(entry_, key, storage::consumer_seq{value(fence) + 1}, 0, 1);
+  entry_.put(*log_, {key, 0, value(fence) + 1});
 }
 
 sequence_info shown_position(const storage::consumer_position& at, std::int64_t time) {

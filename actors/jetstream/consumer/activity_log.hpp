@@ -1,5 +1,5 @@
-// Keeps the times of each consumer's last delivery and last ack for the next leader, as pending
-// messages of the pseudo-consumer `>active`. Releases that do not know it carry it along.
+// Keeps the times of each consumer's last delivery and last ack for the next leader, as marks in
+// `stream_metadata`. Releases that do not know it carry it along.
 //
 // It also keeps the *fences*: a consumer that is reset or created again repeats its ack subjects,
 // up to the highest sequence that was delivered under its name before.
@@ -9,7 +9,6 @@
 
 #include <cstdint>
 #include <map>
-#include <span>
 #include <string_view>
 
 #include "protocol/jetstream/consumer_info.hpp"
@@ -25,7 +24,7 @@ public:
   activity_log() = default;
   /// `stored` is the content of the log, and `last` the stream's last sequence. Without `log` it
   /// only reads.
-  activity_log(storage::consumer_log* log, std::span<const storage::stored_consumer> stored,
+  activity_log(storage::consumer_log* log, const storage::log_content& stored,
                stream_seq last = {});
 
   /// Up to a second early; 0 if it is unknown.
@@ -38,7 +37,7 @@ public:
   }
   void forget(storage::consumer_number of);
   /// Of all consumers. A reset makes the sequences of deliveries ambiguous.
-  std::uint64_t resets() const;
+  std::uint64_t resets() const { return static_cast<std::uint64_t>(resets_); }
   void count_reset();
   /// Returns a bound for the sequences that earlier consumers of that name have delivered.
   stream_seq fence(std::string_view name) const;
@@ -51,7 +50,8 @@ private:
   void create_entry();
 
   storage::consumer_log* log_ = nullptr;
-  storage::consumer_number entry_{}; // 0: the log has none yet
+  storage::metadata_writer entry_{storage::metadata_kind::active};
+  std::int64_t resets_ = 0;
   std::map<stream_seq, std::int64_t> times_;
   std::map<stream_seq, stream_seq> fences_; // by their keys
 };

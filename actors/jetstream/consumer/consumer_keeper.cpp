@@ -13,18 +13,17 @@
 namespace troupe::jetstream {
 namespace {
 
-storage::stored_consumer marker_among(const std::vector<storage::stored_consumer>& stored) {
-  constexpr std::string_view name = consumer_keeper::marker_name;
-  const auto at = std::ranges::find(stored, name, &storage::stored_consumer::name);
-  return at != stored.end() ? *at : storage::stored_consumer{{}, std::string(name), "0", 0, {}};
+storage::metadata_text marker_among(const storage::stream_metadata& stored) {
+  constexpr storage::metadata_kind kind = storage::metadata_kind::kept;
+  return stored.find_text(kind).value_or(storage::metadata_text{storage::metadata_writer(kind), "0"});
 }
 
 } // namespace
 
 consumer_keeper::consumer_keeper(const keeper_parts& parts,
-                                 const std::vector<storage::stored_consumer>& stored)
+                                 const storage::stream_metadata& stored)
     : p_(parts), marker_(marker_among(stored)),
-      core_(*this, std::strtoull(marker_.config.c_str(), nullptr, 10)) {
+      core_(*this, std::strtoull(marker_.text.c_str(), nullptr, 10)) {
   start();
 }
 
@@ -92,9 +91,13 @@ void consumer_keeper::on_reply(const std::string& failure) {
 
 void consumer_keeper::stage_marker() {
   const std::string text = std::to_string(core_.reached());
-  if (std::exchange(marker_.config, text) == text || p_.log == nullptr) return;
-  if (marker_.number != storage::consumer_number{}) p_.log->update(marker_.number, text);
-  else marker_.number = p_.log->create(marker_name, text, 0);
+  if (std::exchange(marker_.text, text) != text && p_.log != nullptr)
+    marker_.entry.set_text(*p_.log, text);
+}
+
+void consumer_keeper::add_marker_to(std::vector<storage::stored_consumer>& out) const {
+  if (marker_.text != "0")
+    out.push_back(storage::make_metadata(storage::metadata_kind::kept, marker_.text));
 }
 
 // The stream's consumers.

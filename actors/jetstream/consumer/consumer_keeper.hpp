@@ -33,11 +33,8 @@ struct keeper_parts {
 
 class consumer_keeper final : private durable_watcher, private durables_port {
 public:
-  /// The configuration of this pseudo-consumer is `durables_core::reached`.
-  static constexpr std::string_view marker_name = ">kept";
-
-  /// After `stored` is loaded, and before the first publish: restores the consumers.
-  consumer_keeper(const keeper_parts& parts, const std::vector<storage::stored_consumer>& stored);
+  /// After the stored consumers are loaded, and before the first publish: restores the consumers.
+  consumer_keeper(const keeper_parts& parts, const storage::stream_metadata& stored);
   ~consumer_keeper() { p_.consumers.watch(nullptr); }
   consumer_keeper(const consumer_keeper&) = delete;
   consumer_keeper& operator=(const consumer_keeper&) = delete;
@@ -51,7 +48,8 @@ public:
   bool is_kept(const std::string& name, std::uint64_t change) const {
     return core_.is_kept(name, change);
   }
-  const storage::stored_consumer& marker() const { return marker_; }
+  /// Adds its metadata as staged, for a stream without a log that gets one.
+  void add_marker_to(std::vector<storage::stored_consumer>& out) const;
 
 private:
   void start();
@@ -69,7 +67,7 @@ private:
   void remove(const std::string& name) override { p_.consumers.remove(name); }
 
   keeper_parts p_;
-  storage::stored_consumer marker_; // as staged
+  storage::metadata_text marker_; // `durables_core::reached`, as staged
   durables_core core_;
   consumer_edit staged_;
   /// Takes the reply to the edit under way, which may outlive this object.

@@ -2,7 +2,7 @@
 
 #include "protocol/codec/field_codec.hpp"
 #include "protocol/line_word.hpp"
-#include "storage/consumer_state.hpp"
+#include "storage/stream_metadata.hpp"
 
 namespace troupe::jetstream {
 
@@ -18,7 +18,7 @@ std::string consumer_lists::objection_to(const consumer_edit& edit) const {
   if (edit.base != find(edit).revision) return "the catalog of this server is behind";
   std::uint64_t sum = weight_of(edit.account);
   for (const kept_ptr& one : edit.puts) {
-    if (one->name.empty() || !is_line_word(one->name) || storage::is_pseudo_consumer(one->name))
+    if (one->name.empty() || !is_line_word(one->name) || storage::is_metadata(one->name))
       return "a consumer has an invalid name";
     sum += one->weight();
     if (sum > 2 * most_account_weight) return "the account has too many consumers; delete some";

@@ -100,12 +100,12 @@ public:
   const durable_watcher* watcher() const { return watcher_; }
 
   /// For a replicated stream, before `load`: with all entries of its log.
-  void keep_activities(std::span<const storage::stored_consumer> stored) {
+  void keep_activities(const storage::log_content& stored) {
     host_.activities = activity_log(log_, stored, stream_.store().totals().last);
   }
   /// The same for any stream.
-  void load_redrives(std::span<const storage::stored_consumer> stored) {
-    receipts_.load(stored);
+  void load_redrives(const storage::log_content& stored) {
+    receipts_.load(stored.metadata);
     host_.exclusions.load(stored, host_.store);
   }
   redrive_receipts& receipts() { return receipts_; }

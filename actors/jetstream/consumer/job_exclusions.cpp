@@ -13,26 +13,25 @@ stream_seq first_undelivered(const storage::consumer_state& state) {
 
 } // namespace
 
-void job_exclusions::load(std::span<const storage::stored_consumer> stored,
-                          const storage::stream_store& store) {
+void job_exclusions::load(const storage::log_content& stored, const storage::stream_store& store) {
   std::map<std::string_view, const storage::stored_consumer*> by_name;
-  for (const storage::stored_consumer& one : stored) {
-    if (!one.name.starts_with(entry_prefix)) continue;
+  for (storage::metadata_marks& one : stored.metadata.marks(storage::metadata_kind::excluded)) {
     if (by_name.empty())
-      for (const storage::stored_consumer& any : stored)
+      for (const storage::stored_consumer& any : stored.consumers)
         by_name[any.name] = &any;
-    const std::string name = one.name.substr(entry_prefix.size());
+    const std::string& name = one.entry.key();
     // An older release may have replaced the consumer, or delivered these jobs.
-    const storage::stored_consumer* consumer = by_name[name];
-    entry its{one.number};
-    if (consumer != nullptr && consumer->created == one.created && !entries_.contains(name)) {
-      const stream_seq first = first_undelivered(consumer->state);
-      for (const storage::pending_message& m : one.state.pending)
-        if (m.stream >= first && store.contains(m.stream)) its.jobs.insert(m.stream);
+    const auto consumer = by_name.find(name);
+    entry its{one.entry};
+    if (consumer != by_name.end() && consumer->second->created == one.entry.created()
+        && !entries_.contains(name)) {
+      const stream_seq first = first_undelivered(consumer->second->state);
+      for (const storage::metadata_mark& m : one.marks)
+        if (m.key >= first && store.contains(m.key)) its.jobs.insert(m.key);
     }
     total_ += its.jobs.size();
     if (!its.jobs.empty()) entries_.emplace(name, std::move(its));
-    else if (log_ != nullptr) log_->remove(one.number);
+    else if (log_ != nullptr) one.entry.remove(*log_);
   }
 }
 
@@ -43,12 +42,13 @@ std::string job_exclusions::slowest() const {
 }
 
 void job_exclusions::add(const std::string& consumer, std::int64_t created, stream_seq job) {
-  entry& its = entries_[consumer];
-  if (log_ != nullptr) {
-    if (its.jobs.empty())
-      its.number = log_->create(std::string(entry_prefix) + consumer, "", created);
-    log_->delivered(its.number, job, storage::consumer_seq{1}, 0, 1);
+  auto at = entries_.find(consumer);
+  if (at == entries_.end()) {
+    entry added{storage::metadata_writer(storage::metadata_kind::excluded, consumer, created)};
+    at = entries_.emplace(consumer, std::move(added)).first;
   }
+  entry& its = at->second;
+  if (log_ != nullptr) its.logged.put(*log_, {job});
   its.jobs.insert(job);
   ++total_;
   lowest_ = std::min(lowest_, job);
@@ -59,7 +59,7 @@ void job_exclusions::erase_present(std::string_view consumer, stream_seq job) {
   if (its.jobs.size() == 1) return forget(consumer);
   its.jobs.erase(job);
   --total_;
-  if (log_ != nullptr) log_->acked(its.number, job);
+  if (log_ != nullptr) its.logged.erase(*log_, job);
 }
 
 void job_exclusions::erase_before(stream_seq end) {
@@ -68,7 +68,7 @@ void job_exclusions::erase_before(stream_seq end) {
   for (auto at = entries_.begin(); at != entries_.end();) {
     auto& [name, its] = *at++;
     if (log_ != nullptr && its.jobs.first() < end)
-      log_->acked_up_to(its.number, end - 1, storage::consumer_seq{1});
+      its.logged.erase_through(*log_, end - 1);
     total_ -= its.jobs.size();
     its.jobs.erase_before(end);
     total_ += its.jobs.size();
@@ -81,7 +81,7 @@ void job_exclusions::forget(std::string_view consumer) {
   const auto at = entries_.find(consumer);
   if (at == entries_.end()) return;
   total_ -= at->second.jobs.size();
-  if (log_ != nullptr) log_->remove(at->second.number);
+  if (log_ != nullptr) at->second.logged.remove(*log_);
   entries_.erase(at);
 }
 

@@ -1,14 +1,13 @@
 // The redriven jobs that a consumer has yet to pass over, since they have died at other consumers.
 //
 // No header says so: a publisher could write that, and a count would have to read each message. An
-// exclusion is a pending message of a pseudo-consumer. If one is lost, the consumer gets a job too
+// exclusion is a mark in `stream_metadata`. If one is lost, the consumer gets a job too
 // many, never one too few. Pure. Owned by the stream's reactor.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -19,15 +18,13 @@ namespace troupe::jetstream {
 
 class job_exclusions {
 public:
-  /// The consumer's name follows.
-  static constexpr std::string_view entry_prefix = ">excluded.";
   /// Of all consumers together. Each costs a replica 32 bytes of memory.
   static constexpr std::uint64_t most = 1'000'000;
 
   job_exclusions() = default;
   /// `log` may be nullptr.
   explicit job_exclusions(storage::consumer_log* log) : log_(log) {}
-  void load(std::span<const storage::stored_consumer> stored, const storage::stream_store& store);
+  void load(const storage::log_content& stored, const storage::stream_store& store);
 
   std::uint64_t total() const { return total_; }
   std::uint64_t count(std::string_view consumer) const {
@@ -51,7 +48,7 @@ public:
 
 private:
   struct entry {
-    storage::consumer_number number{};
+    storage::metadata_writer logged;
     sequence_set jobs{};
   };
 

@@ -1,7 +1,7 @@
 // The dead letters whose jobs a stream has stored again, until `troupe redrive` has removed those
 // letters. A repeated request then stores nothing, however late it comes.
 //
-// A receipt is a pending message of a pseudo-consumer, at the sequence of its job. So the log
+// A receipt is a mark in `stream_metadata`, at the sequence of its job. So the log
 // forgets it if a power cut has cost the job. Pure. Owned by the stream's reactor.
 #pragma once
 
@@ -9,7 +9,6 @@
 #include <map>
 #include <span>
 #include <string>
-#include <string_view>
 #include <unordered_map>
 #include <utility>
 
@@ -20,14 +19,12 @@ namespace troupe::jetstream {
 
 class redrive_receipts {
 public:
-  /// A number follows: the entry n has the nth letter of each job.
-  static constexpr std::string_view entry_prefix = ">redriven.";
   /// A command that is killed may leave a batch of them for good. Beyond this, the oldest go.
   static constexpr std::size_t most = 64 * letters_per_batch;
 
   /// `log` may be nullptr.
   explicit redrive_receipts(storage::consumer_log* log) : log_(log) {}
-  void load(std::span<const storage::stored_consumer> stored);
+  void load(const storage::stream_metadata& stored);
 
   /// Changes whenever receipts are dropped, and differs for each owner of the stream.
   const std::string& epoch();
@@ -38,7 +35,7 @@ public:
 private:
   using place = std::pair<stream_seq, std::size_t>; // the job, and n
   struct entry {
-    storage::consumer_number number{};
+    storage::metadata_writer logged;
     std::size_t receipts = 0;
   };
 

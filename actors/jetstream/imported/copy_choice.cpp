@@ -6,6 +6,8 @@
 #include <tuple>
 #include <utility>
 
+#include "storage/stream_metadata.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -67,7 +69,7 @@ copy_choice choose_copy(const held_copy& own, std::span<const remote_copy> other
 bool merge_consumer(consumers_by_name& into, storage::stored_consumer consumer) {
   const auto [at, is_new] = into.try_emplace(consumer.name);
   // Such an entry refers to the messages of its own copy.
-  if (!is_new && (storage::is_pseudo_consumer(consumer.name) || !supersedes(consumer, at->second)))
+  if (!is_new && (storage::is_metadata(consumer.name) || !supersedes(consumer, at->second)))
     return false;
   consumer.number = at->second.number;
   at->second = std::move(consumer);

@@ -35,7 +35,8 @@ result<consumers_by_name> consumers_of(const node_storage& store, const local_st
   for (const std::string& note : (*log)->notes())
     log::error("Stream '{} > {}': {}", stream.meta.account, stream.meta.name, note);
   consumers_by_name out;
-  for (storage::stored_consumer& one : (*log)->take_consumers()) {
+  for (storage::stored_consumer& one : (*log)->take_entries()) {
+    if (!storage::outlasts(one, storage::stream_passage::import)) continue;
     restore_replicas(one, stream.held->origin);
     std::string name = one.name;
     out.emplace(std::move(name), std::move(one));

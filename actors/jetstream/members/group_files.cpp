@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <future>
 
-#include "actors/jetstream/consumer/consumer_keeper.hpp"
 #include "actors/jetstream/replica/replica_notes.hpp"
-#include "actors/jetstream/source/source_set.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -106,7 +104,7 @@ result<void> group_files::accept_losses(const storage::checkpoint_record& checkp
   if (hole_ >= storage::hole_kind::consumers
       || consumers_->mark().index < promised.marks.consumers.index) {
     if (on_lost_) on_lost_({});
-    return replace_consumers({last + 1, raft::term_number{1}}, consumers_->take_consumers());
+    return replace_consumers({last + 1, raft::term_number{1}}, consumers_->take_entries());
   }
   return write();
 }
@@ -144,10 +142,7 @@ result<void> group_files::apply(std::span<const raft::log_entry> entries) {
 result<void> group_files::replace_consumers(raft::log_position at,
                                             std::vector<storage::stored_consumer> all) {
   std::erase_if(all, [](const storage::stored_consumer& one) {
-    return storage::is_pseudo_consumer(one.name) && one.name != source_set::checkpoint_name
-           && one.name != consumer_keeper::marker_name
-           && !one.name.starts_with(redrive_receipts::entry_prefix)
-           && !one.name.starts_with(job_exclusions::entry_prefix);
+    return !storage::outlasts(one, storage::stream_passage::scaling);
   });
   std::uint32_t number = 0;
   for (storage::stored_consumer& one : all)
@@ -166,11 +161,11 @@ result<void> group_files::leave_group() {
   if (hole_ != storage::hole_kind::none)
     if (auto ok = storage::close_hole(store_->files(), false); !ok) return ok;
   return replace_consumers({raft::log_index{1}, raft::term_number{1}},
-                           consumers_->take_consumers());
+                           consumers_->take_entries());
 }
 
 result<void> group_files::begin_group(const stream_legacy& legacy) {
-  std::vector<storage::stored_consumer> all = consumers_->take_consumers();
+  std::vector<storage::stored_consumer> all = consumers_->take_entries();
   if (legacy.consumers) {
     if (is_in_memory_) all.clear();
     for (const storage::stored_consumer& one : *legacy.consumers)

@@ -15,7 +15,7 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "storage/backup/stream_restore.hpp"
-#include "storage/source_checkpoint.hpp"
+#include "storage/stream_metadata.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -126,7 +126,7 @@ private:
     }
     if (!order.source_checkpoint.empty())
       consumers.push_back(
-          {{}, std::string(storage::source_checkpoint_name), order.source_checkpoint, 0, {}});
+          storage::make_metadata(storage::metadata_kind::sources, order.source_checkpoint));
     return storage::write_restored_consumers(*job_.place.files, job_.place.store,
                                              store_->totals().last, consumers);
   }

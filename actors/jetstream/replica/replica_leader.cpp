@@ -17,9 +17,6 @@
 namespace troupe::jetstream {
 namespace {
 
-/// Its configuration is the version, a line feed and the stream's JSON.
-constexpr std::string_view config_entry_name = ">config";
-
 /// The followers learn of an update from the catalog, and then report that they reopen their files.
 constexpr std::chrono::milliseconds wait_for_followers_catalogs{300};
 /// Several times as long as a reopening takes.
@@ -41,8 +38,8 @@ replica_leader::replica_leader(const replica_parts& stream, const leader_parts& 
                                  static_cast<std::uint64_t>(s_.turns.home().now().count()))),
       repeats_(
           s_.bus, [this](const routing::message& m) { take_repeats(m); }, repeat_group_) {
-  const std::vector<storage::stored_consumer> stored = g_.files.consumers();
-  load_config(stored);
+  const storage::log_content stored = g_.files.content();
+  load_config(stored.metadata);
   const waiting_pulls::inbox_map earlier =
       g_.pulls.take_over(g_.member.previous_term(), term_, s_.turns.home().now());
   g_.files.lead();
@@ -132,11 +129,12 @@ replica_leader::~replica_leader() {
 
 // The configuration.
 
-void replica_leader::load_config(const std::vector<storage::stored_consumer>& stored) {
-  const auto entry = std::ranges::find(stored, config_entry_name, &storage::stored_consumer::name);
-  if (entry == stored.end()) return;
-  config_number_ = entry->number;
-  const std::string_view text = entry->config;
+/// The entry's text is the version, a line feed and the stream's JSON.
+void replica_leader::load_config(const storage::stream_metadata& stored) {
+  const auto found = stored.find_text(storage::metadata_kind::config);
+  if (!found) return;
+  config_entry_ = found->entry;
+  const std::string_view text = found->text;
   std::from_chars(text.data(), text.data() + text.size(), version_);
   auto config = read_stream_config(text.substr(text.find('\n') + 1));
   // A later version from the catalog replaces it in `update_config`.
@@ -153,9 +151,7 @@ void replica_leader::update_config() {
   if (s_.core.would_reopen_for(wanted.config)) return postpone_update();
   wants_successor_at_ = reopens_at_ = nanos::max();
   version_ = wanted.place.version;
-  const std::string text = std::to_string(version_) + '\n' + to_json(wanted.config);
-  if (config_number_ != storage::consumer_number{}) g_.log.update(config_number_, text);
-  else config_number_ = g_.log.create(config_entry_name, text, 0);
+  config_entry_.set_text(g_.log, std::to_string(version_) + '\n' + to_json(wanted.config));
   log_.tie_log();
   version_after_ = g_.member.last().index + 1; // `seal` follows in this turn
   s_.service.change(wanted.config);

@@ -1,7 +1,7 @@
 // One leadership of a replica: runs the stream's service ahead of the commit, proposes the effects
 // of each turn as one entry, and sends a turn's output once the group has confirmed it.
 //
-// The configuration in force stands in the consumer log as `>config`, so that no later leader
+// The configuration in force is an entry of `stream_metadata`, so that no later leader
 // applies limits which the stream has left behind. A leader with a paged store does not stage an
 // update that ends paging. It serves on while the followers reopen their files, and leaves the
 // update to the first of them.
@@ -81,7 +81,7 @@ public:
   }
 
 private:
-  void load_config(const std::vector<storage::stored_consumer>& stored);
+  void load_config(const storage::stream_metadata& stored);
   /// Stages the stream's configuration if the catalog has a newer one than the log.
   void update_config();
   void postpone_update();
@@ -110,7 +110,7 @@ private:
   const std::string repeat_group_;
   bus_subscriptions repeats_;
   std::optional<nanos> asked_at_; // for the repeats
-  storage::consumer_number config_number_{};
+  storage::metadata_writer config_entry_{storage::metadata_kind::config};
   std::uint64_t version_ = 0;                    // of the staged configuration
   std::optional<raft::log_index> version_after_; // the entry that has it, until that is committed
   std::uint64_t full_links_ = 0;                 // by reactor

@@ -160,10 +160,9 @@ std::vector<consumer_info> replica_report::stored_consumers() const {
   std::vector<consumer_info> out;
   if (!files_) return out;
   const api_time asked = api_time::at(cluster_time());
-  const std::vector<storage::stored_consumer> stored = files_->consumers();
+  const storage::log_content stored = files_->content();
   const activity_log activities(nullptr, stored);
-  for (const storage::stored_consumer& one : stored) {
-    if (storage::is_pseudo_consumer(one.name)) continue;
+  for (const storage::stored_consumer& one : stored.consumers) {
     auto config = read_consumer_config(one.config);
     if (!config || config->direct) continue;
     consumer_info& info = out.emplace_back();
@@ -191,10 +190,8 @@ std::vector<consumer_info> replica_report::stored_consumers() const {
 std::int64_t count_direct_consumers(const storage::consumer_log& log) {
   std::int64_t count = 0;
   // No text of a user matches: its quotes are escaped, and metadata has no booleans.
-  log.replayed().visit([&](const storage::stored_consumer& one) {
-    if (!storage::is_pseudo_consumer(one.name)
-        && one.config.find(R"("direct":true)") != std::string::npos)
-      ++count;
+  log.visit_consumers([&](const storage::stored_consumer& one) {
+    if (one.config.find(R"("direct":true)") != std::string::npos) ++count;
   });
   return count;
 }

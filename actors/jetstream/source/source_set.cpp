@@ -70,10 +70,10 @@ void source_set::configure() {
   deadline_ = 0;
 }
 
-void source_set::load(const storage::stored_consumer& checkpoint) {
-  checkpoint_number_ = checkpoint.number;
-  loaded_text_ = checkpoint.config;
-  std::istringstream lines(checkpoint.config);
+void source_set::load(const storage::metadata_text& checkpoint) {
+  checkpoint_entry_ = checkpoint.entry;
+  loaded_text_ = checkpoint.text;
+  std::istringstream lines(checkpoint.text);
   std::string line;
   std::getline(lines, line);
   const stream_seq written_at{parse_sequence_text(line)};
@@ -124,9 +124,7 @@ bool source_set::checkpoint(std::int64_t wall) {
   }
   if (is_partial) loaded_text_ += std::exchange(added_lines_, {});
   const std::string text = is_partial ? loaded_text_ : checkpoint_text(saved_until_);
-  if (checkpoint_number_ == storage::consumer_number{})
-    checkpoint_number_ = log_->create(checkpoint_name, text, 0);
-  else log_->update(checkpoint_number_, text);
+  checkpoint_entry_.set_text(*log_, text);
   return true;
 }
 
@@ -135,9 +133,9 @@ void source_set::add_checkpoint_to(std::vector<storage::stored_consumer>& out) {
   saved_until_ = host_.stream.store().totals().last;
   if (const auto mirror = sources_.find(""); mirror != sources_.end())
     saved_identity_ = mirror->second.position().identity;
-  storage::stored_consumer& one = out.emplace_back();
-  one.name = checkpoint_name;
-  one.config = sources_.contains("") ? checkpoint_text(saved_until_) : positions();
+  out.push_back(storage::make_metadata(storage::metadata_kind::sources,
+                                       sources_.contains("") ? checkpoint_text(saved_until_)
+                                                             : positions()));
 }
 
 std::string source_set::positions() const {

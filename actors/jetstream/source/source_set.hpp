@@ -32,15 +32,13 @@ namespace troupe::jetstream {
 
 class source_set {
 public:
-  static constexpr std::string_view checkpoint_name = storage::source_checkpoint_name;
-
   /// `log` is nullptr for a stream in memory.
   source_set(source_host host, storage::consumer_log* log) : host_(std::move(host)), log_(log) {}
 
   /// Follows the stream's configuration.
   void configure();
   /// After the first configure().
-  void load(const storage::stored_consumer& checkpoint);
+  void load(const storage::metadata_text& checkpoint);
   void on_stream_deleted();
 
   /// `to`: the inbox. Called in the middle of a match.
@@ -118,7 +116,7 @@ private:
   std::string saved_identity_;                  // of the mirror's origin
   std::string loaded_text_ = "0", added_lines_; // of the checkpoint, while recovering
   stream_seq scan_from_{}, scan_end_{}, loaded_until_{}, saved_until_{};
-  storage::consumer_number checkpoint_number_{};
+  storage::metadata_writer checkpoint_entry_{storage::metadata_kind::sources};
   std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
   std::int64_t rests_until_ = 0;                          // the same
   bool changed_ = false, is_open_ = false, has_passed_ = false;

@@ -41,7 +41,7 @@ bool publish_inlet::is_due_for_stamps() const {
 }
 
 void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
-                         const std::vector<storage::stored_consumer>& stored, bool follows_relay) {
+                         const storage::stream_metadata& stored, bool follows_relay) {
   // A stream without a group stays open while it replaces its store.
   if (std::exchange(commits_, &commits) != nullptr || setup_.place.id == 0) return;
   const bool had_stamps = std::exchange(table_, nullptr) != nullptr;

@@ -30,7 +30,7 @@ public:
 
   /// `log`: nullptr without a group. `follows_relay`: the last leader may still subscribe.
   void load(commit_log& commits, storage::consumer_log* log,
-            const std::vector<storage::stored_consumer>& stored, bool follows_relay);
+            const storage::stream_metadata& stored, bool follows_relay);
   /// Publishers do not wait for a next leader on the subjects that this ends.
   void set_subjects(const std::vector<std::string>& subjects);
   /// They do wait after this. May be called repeatedly.

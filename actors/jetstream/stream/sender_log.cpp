@@ -9,20 +9,18 @@
 namespace troupe::jetstream {
 namespace {
 
-constexpr std::string_view sender_slot_prefix = ">sender.";
 /// A free slot keeps a smaller record, which the sender's later ones outdate.
 constexpr std::size_t cleared_slot_bytes = 256;
 
 } // namespace
 
-bool sender_log::load(const std::vector<storage::stored_consumer>& stored, sender_table& into,
+bool sender_log::load(const storage::stream_metadata& stored, sender_table& into,
                       nanos now) {
   std::multimap<std::uint64_t, std::pair<slot, sender_record>> by_taken;
-  for (const storage::stored_consumer& one : stored) {
-    if (!one.name.starts_with(sender_slot_prefix)) continue;
+  for (const storage::metadata_text& one : stored.texts(storage::metadata_kind::sender)) {
     ++slots_;
-    auto record = decode_fields<sender_record>(one.config);
-    const slot place{one.number, record ? record->taken : 0, one.config.size()};
+    auto record = decode_fields<sender_record>(one.text);
+    const slot place{one.entry, record ? record->taken : 0, one.text.size()};
     if (record && record->at >= nanos{})
       by_taken.insert({place.taken, {place, std::move(*record)}});
     else free_.push_back(place);
@@ -40,8 +38,8 @@ bool sender_log::load(const std::vector<storage::stored_consumer>& stored, sende
 }
 
 void sender_log::free_oldest(sender_slots& of) {
-  const slot& oldest = of.used.front();
-  if (oldest.bytes >= cleared_slot_bytes) log_.update(oldest.number, {});
+  slot& oldest = of.used.front();
+  if (oldest.bytes >= cleared_slot_bytes) oldest.entry.set_text(log_, {});
   of.floor = std::max(of.floor, oldest.taken + 1);
   free_.splice(free_.begin(), of.used, of.used.begin());
 }
@@ -56,8 +54,8 @@ void sender_log::save(const sender_table& table, std::uint64_t sender, nanos now
   const std::string bytes = encode_fields(record, held_publishes.since);
   if (free_.empty())
     free_.push_back(
-        {log_.create(std::string(sender_slot_prefix) + std::to_string(++slots_), bytes, 0)});
-  else log_.update(free_.front().number, bytes);
+        {storage::metadata_writer(storage::metadata_kind::sender, std::to_string(++slots_))});
+  free_.front().entry.set_text(log_, bytes);
   of.used.splice(of.used.end(), free_, free_.begin());
   of.used.back().taken = record.taken;
   of.used.back().bytes = bytes.size();
@@ -69,7 +67,7 @@ void sender_log::forget(std::uint64_t sender) {
     free_oldest(gone.mapped());
   // Any free slot may have an old record of that sender, which none outdates now.
   for (slot& one : free_)
-    if (std::exchange(one.bytes, 0) != 0) log_.update(one.number, {});
+    if (std::exchange(one.bytes, 0) != 0) one.entry.set_text(log_, {});
 }
 
 } // namespace troupe::jetstream

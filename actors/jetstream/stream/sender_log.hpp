@@ -1,6 +1,6 @@
 // Keeps a `sender_table` in the consumer log of a replicated stream.
 //
-// Each record is the configuration of a pseudo-consumer, a *slot*. A slot is used again once its
+// Each record is the text of an entry of `stream_metadata`, a *slot*. A slot is used again once its
 // sender has all its outcomes, so an entry costs its own changes however many are under way.
 // Lives as long as one leadership.
 #pragma once
@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <list>
 #include <map>
-#include <vector>
 
 #include "actors/jetstream/stream/sender_table.hpp"
 #include "storage/consumer_log.hpp"
@@ -25,14 +24,14 @@ public:
   explicit sender_log(storage::consumer_log& log) : log_(log) {}
 
   /// False: the log has no table.
-  bool load(const std::vector<storage::stored_consumer>& stored, sender_table& into, nanos now);
+  bool load(const storage::stream_metadata& stored, sender_table& into, nanos now);
   /// Stages the sender's changes since its last record.
   void save(const sender_table& table, std::uint64_t sender, nanos now);
   void forget(std::uint64_t sender);
 
 private:
   struct slot {
-    storage::consumer_number number{};
+    storage::metadata_writer entry;
     std::uint64_t taken = 0;
     std::size_t bytes = 0;
   };

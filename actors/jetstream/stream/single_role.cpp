@@ -49,7 +49,7 @@ void single_role::use_files(const role_files& files) {
   for (const std::uint64_t number : s_.core.store().suspects())
     log::warn("{}: \"{}/{}.seg\" is damaged, which may cost a message or its id. Check the disk",
               label_of(s_.setup), s_.setup.store.directory, number);
-  s_.service.load(s_.core, files.commits, files.log, files.consumers, files.is_whole);
+  s_.service.load(s_.core, files.commits, files.log, files.stored, files.is_whole);
   if (is_first) return s_.service.open();
   for (const storage::stored_consumer& one : std::exchange(carried_, {}))
     if (one.number == storage::consumer_number{}) s_.service.consumers()->load(one);

@@ -103,7 +103,7 @@ void stream_actor::open() {
 }
 
 void stream_actor::start_parts() {
-  const std::vector<storage::stored_consumer> stored = log_->take_consumers();
+  const storage::log_content stored = log_->take_content();
   const bool is_whole = log_->notes().empty();
   if (!role_->logs_consumers()) log_.reset();
   commits_.emplace(core_->store(), log_.get(), role_->commit_policy());
@@ -137,7 +137,7 @@ void stream_actor::bequeath(stream_legacy& out) {
     out.ids = ids_of_successor_ = std::make_shared<carried_ids>();
   out.batches = service_.take_atomic_batches();
   out.publishers = service_.export_publishers();
-  service_.add_pseudo_consumers_to(out.consumers.emplace(consumers->stored()));
+  service_.add_metadata_to(out.consumers.emplace(consumers->stored()));
   out.pulls = service_.take_pulls();
 }
 

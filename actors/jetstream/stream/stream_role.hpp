@@ -43,7 +43,7 @@ struct role_parts {
 struct role_files {
   commit_core& commits;
   storage::consumer_log* log; // nullptr unless the role `logs_consumers`
-  const std::vector<storage::stored_consumer>& consumers;
+  const storage::log_content& stored;
   bool is_whole; // no damage has cost a consumer
   storage::hole_kind hole;
 };

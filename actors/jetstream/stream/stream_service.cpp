@@ -52,10 +52,10 @@ stream_service::stream_service(const service_parts& parts)
 // Start and end.
 
 void stream_service::load(stream_core& core, commit_log& commits, storage::consumer_log* log,
-                          const std::vector<storage::stored_consumer>& stored, bool is_whole) {
+                          const storage::log_content& stored, bool is_whole) {
   core_ = &core;
   commits_ = &commits;
-  inlet_.load(commits, setup_.group ? log : nullptr, stored, divert_ != nullptr);
+  inlet_.load(commits, setup_.group ? log : nullptr, stored.metadata, divert_ != nullptr);
   sealed_ = core.store().totals().last;
   if (!intake_) intake_.emplace(core, setup_.facts, setup_.account->name());
   intake_->atomic().resume(std::exchange(setup_.inherited_batches, {}), read_time());
@@ -71,13 +71,13 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
       source_host{core, bus_, setup_.account->name(), setup_.facts.domain, setup_.tools->formats},
       log);
   sources_->configure();
-  for (const storage::stored_consumer& one : stored) {
-    if (one.name == source_set::checkpoint_name) sources_->load(one);
-    else if (!storage::is_pseudo_consumer(one.name)) consumers_->load(one);
-  }
+  if (const auto checkpoint = stored.metadata.find_text(storage::metadata_kind::sources))
+    sources_->load(*checkpoint);
+  for (const storage::stored_consumer& one : stored.consumers)
+    consumers_->load(one);
   if (setup_.tools->cluster && setup_.store.kind == storage::medium::memory)
     keeper_ = std::make_unique<consumer_keeper>(
-        keeper_parts{setup_, turns_, alarm_, *consumers_, commits, log}, stored);
+        keeper_parts{setup_, turns_, alarm_, *consumers_, commits, log}, stored.metadata);
   requests_.wait_for(keeper_.get());
   consumers_->fit_to_stream();
   for (const auto& [name, one] : consumers_->offline())

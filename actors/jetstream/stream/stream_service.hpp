@@ -55,7 +55,7 @@ public:
   /// Starts consumers and sources from their stored states; again after `unload`. `log` is nullptr
   /// if they are not stored. `is_whole`: no damage has cost a consumer.
   void load(stream_core& core, commit_log& commits, storage::consumer_log* log,
-            const std::vector<storage::stored_consumer>& stored, bool is_whole);
+            const storage::log_content& stored, bool is_whole);
   /// Before the store is replaced.
   void unload();
   /// Subscribes, and takes the API's requests.
@@ -84,9 +84,9 @@ public:
   }
   /// Stages the positions of the sources and the tenant's changes, whether or not that is due.
   void save_progress();
-  void add_pseudo_consumers_to(std::vector<storage::stored_consumer>& out) {
+  void add_metadata_to(std::vector<storage::stored_consumer>& out) {
     sources_->add_checkpoint_to(out);
-    if (keeper_ && keeper_->marker().config != "0") out.push_back(keeper_->marker());
+    if (keeper_) keeper_->add_marker_to(out);
   }
 
   /// Throws what a message has thrown in the middle of a match.

@@ -76,7 +76,7 @@ result<std::string> text_of(storage::file_system& disk, storage::store_options o
         std::hash<std::string>{}(fmt::format("{} {} {}", m->subject, m->headers, m->body)),
         m->time);
   }
-  for (const storage::stored_consumer& one : (*log)->take_consumers())
+  for (const storage::stored_consumer& one : (*log)->take_entries())
     text += text_of(one);
   return text;
 }
