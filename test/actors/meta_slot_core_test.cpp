@@ -190,7 +190,7 @@ TEST_CASE("slot: the catalog creates, changes, regroups and takes away a replica
     stream.peers = nodes({2, 3});
     stream.moves.leaving = nodes({1});
     CHECK(s.run(entry_of(stream, 8), "drop_group")
-          == "suspend remove_folder drop_group drop_group: absent!");
+          == "finish remove_folder drop_group drop_group: absent!");
     CHECK(s.run(entry_of(stream, 8)) == "drop_group drop_group: absent");
   }
   SECTION("a tombstone") {

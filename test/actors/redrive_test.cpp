@@ -73,7 +73,7 @@ struct two_streams : redrive_port {
   numbers pull(const char* name) {
     s.set->find(name)->on_pull("inbox", R"({"batch":10000})", s.now);
     deliver(name);
-    s.set->drop_requests();
+    s.set->end_requests(pull_statuses::request_timeout);
     return std::exchange(s.got, {});
   }
   void ack(const char* name, std::uint64_t seq) {

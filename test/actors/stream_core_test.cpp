@@ -44,7 +44,7 @@ TEST_CASE("stream core: ids that are read after a step of the clock keep their w
   CHECK(f.publish("a", "Nats-Msg-Id: 1") == R"({"stream":"S","seq":2})");
 }
 
-TEST_CASE("stream core: a successor inherits the ids of removed messages, and no uncommitted one",
+TEST_CASE("stream core: new files inherit the ids of removed messages, and no uncommitted one",
           "[jetstream]") {
   constexpr std::uint64_t removed = 5000; // several pages
   stream_fixture f;
@@ -58,10 +58,9 @@ TEST_CASE("stream core: a successor inherits the ids of removed messages, and no
   f.core->store().shrink();
   REQUIRE(f.core->store().commit_here());
   publish(removed + 1);
-  const carried_ids carried = f.core->take_ids();
-  f.start();
-  REQUIRE(f.core->store().ids().ledger().page_count() == 0);
-  f.core->inherit_ids(carried);
+  opened_store next = f.open();
+  REQUIRE(next.store->ids().ledger().page_count() == 0);
+  f.core->replace(std::move(next), true);
   f.pass(9s);
   for (const std::uint64_t n : {std::uint64_t{1}, removed / 2, removed})
     CHECK(has(publish(n), ":" + std::to_string(n) + R"(,"duplicate": true)"));

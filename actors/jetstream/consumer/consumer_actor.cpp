@@ -33,8 +33,8 @@ consumer_actor::consumer_actor(caf::actor_config& cfg, const consumer_tools* too
                                consumer_core* core, client_id id)
     : pinned(cfg), tools_(*tools), core_(core), id_(id),
       subscriptions_(
-          tools->bus, [this](const routing::message& m) { take_contained(m); },
-          tools->bus.consumer_queue(), this),
+          tools->bus, [this](const routing::message& m) { take(m); },
+          tools->bus.present_consumer_queue(), this),
       alarm_(home(), [this] { wake(); }) {}
 
 consumer_actor::behavior_type consumer_actor::make_behavior() {
@@ -61,7 +61,26 @@ void consumer_actor::subscribe() {
   if (core_->config().ack != ack_policy::none) filters.insert({short_acks + ">", long_acks + ">"});
   if (core_->config().flow_control || core_->sends_dead_letters())
     filters.insert({flow_control_prefix(short_acks) + "*", flow_control_prefix(long_acks) + "*"});
+  const std::string_view queue = tools_.bus.present_consumer_queue();
+  subscriptions_.regroup(queue, queue);
   subscriptions_.set(filters);
+  if (queue == tools_.bus.consumer_queue()) return end_announcement();
+  if (!announced_)
+    announced_ = std::make_unique<bus_subscriptions>(
+        tools_.bus, [](const routing::message&) {}, tools_.bus.consumer_queue(), this);
+  announced_->set_without_imports(filters);
+}
+
+void consumer_actor::end_announcement() {
+  if (const auto ended = std::move(announced_)) ended->set({});
+}
+
+void consumer_actor::give_back_acks(const std::function<void(const waiting_acks::ack&)>& take) {
+  std::int64_t budget = INT64_MAX;
+  waiting_acks_.take_some(budget, [&](const waiting_acks::ack& one) {
+    if (!one.sent_at) take(one);
+    return true;
+  });
 }
 
 void consumer_actor::follow_config() {
@@ -91,6 +110,7 @@ void consumer_actor::stop() {
   for (std::size_t worker = 0; worker < workers_.size(); ++worker)
     tools_.hub.remove_internal_producer(producer_id(worker));
   subscriptions_.set({});
+  end_announcement();
   alarm_.cancel();
   if (full_links_ != 0) home().stop_waiting(*this);
   std::exchange(core_, nullptr)->wake_by(nullptr);
@@ -145,7 +165,7 @@ void consumer_actor::fail(std::exception_ptr why) {
   wake();
 }
 
-void consumer_actor::take_contained(const routing::message& m) {
+void consumer_actor::take(const routing::message& m) {
   try {
     on_message(m);
   } catch (const std::exception&) {

@@ -9,6 +9,7 @@
 
 #include <exception>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "actors/jetstream/consumer/consumer_core.hpp"
@@ -63,6 +64,12 @@ public:
   void start();
   /// Its subscriptions, and the interest in its deliver subject.
   void follow_config();
+  /// Subscribes in the queue groups that the bus names now.
+  void subscribe();
+  /// Takes an ack or a pull, also within a match. An exception fails the consumer, not the sender.
+  void take(const routing::message& m);
+  /// Hands out the acks that wait for a read, except the repeated ones, which need their fences.
+  void give_back_acks(const std::function<void(const waiting_acks::ack&)>& take);
   void resume_pull(std::string_view reply, const pull_rest& rest);
   /// Takes an ack that a worker's server has repeated; see `consumer_core::on_repeated_ack`.
   void take_repeated_ack(const repeated_request& ack, std::int64_t sent_at);
@@ -79,12 +86,10 @@ protected:
   behavior_type make_behavior() override;
 
 private:
-  void subscribe();
+  void end_announcement();
   void report_letters(const letter_trouble& trouble) const;
   /// The next `run` throws it, so that the supervisor restarts the consumer.
   void fail(std::exception_ptr why);
-  /// Within a match, where an exception would hit the sender.
-  void take_contained(const routing::message& m);
   void on_message(const routing::message& m);
   void on_ack(const routing::message& m, std::string_view body, std::int64_t now);
   void wait_for_read(waiting_acks::ack one);
@@ -109,6 +114,7 @@ private:
   consumer_core* core_; // nullptr after stop()
   client_id id_;
   bus_subscriptions subscriptions_;
+  std::unique_ptr<bus_subscriptions> announced_; // see `stream_bus::present_consumer_queue`
   alarm_timer alarm_;
   worker_pacing workers_;
   waiting_acks waiting_acks_;

@@ -139,7 +139,6 @@ public:
   void on_deleted(std::int64_t now);
   /// Logs the exact position of a watcher, if the log lacks it.
   void save_position();
-  void drop_requests() { pulls_.clear(); }
   void end_requests(const status_line& why) { pulls_.end_all(why); }
 
   // The stream. Calls about one message come for matching subjects only.

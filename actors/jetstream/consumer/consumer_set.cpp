@@ -53,10 +53,10 @@ consumer_core* consumer_set::find(std::string_view name) {
   return at == consumers_.end() ? nullptr : &at->second;
 }
 
-std::vector<storage::stored_consumer> consumer_set::stored() const {
+std::vector<storage::stored_consumer> consumer_set::stored(bool with_direct) const {
   std::vector<storage::stored_consumer> out;
   for (const auto& [name, one] : consumers_)
-    if (!one.config().direct) out.push_back(one.stored());
+    if (with_direct || !one.config().direct) out.push_back(one.stored());
   for (const auto& [name, one] : offline_)
     out.push_back(one.stored);
   return out;
@@ -244,11 +244,6 @@ void consumer_set::end_requests(const status_line& why) {
 void consumer_set::save_positions() {
   for (auto& [name, consumer] : consumers_)
     consumer.save_position();
-}
-
-void consumer_set::drop_requests() {
-  for (auto& [name, consumer] : consumers_)
-    consumer.drop_requests();
 }
 
 storage::step_result consumer_set::make_exact(consumer_core& consumer, stream_seq front) {

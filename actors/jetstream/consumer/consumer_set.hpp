@@ -88,7 +88,7 @@ public:
   std::vector<const consumer_core*> colliding(const std::vector<std::string>& filters);
   std::vector<const consumer_core*> takers_of(std::string_view subject);
   std::uint64_t wanted_messages() const { return by_filter_.wanted(); }
-  std::vector<storage::stored_consumer> stored() const;
+  std::vector<storage::stored_consumer> stored(bool with_direct = false) const;
   /// Eight characters that no consumer has as its name.
   std::string unused_name();
 
@@ -130,8 +130,6 @@ public:
   void restart(consumer_core& consumer, std::string_view offline_reason);
   /// The stream ends: waiting clients hear why.
   void end_requests(const status_line& why);
-  /// Without a status: they go on elsewhere.
-  void drop_requests();
   /// Logs the exact positions of watchers, for a successor.
   void save_positions();
 

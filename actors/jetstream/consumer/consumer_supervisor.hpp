@@ -25,6 +25,8 @@ public:
                       std::function<void(std::string_view reply)> confirm);
 
   const consumer_settings& settings() const { return tools_.settings; }
+  /// Adapts the settings to the stream's role, while it has no consumers.
+  void follow_role() { tools_.settings.logs_all = stream_.group.has_value(); }
   bool has_work() const { return !ready_.empty(); }
   consumer_actor& actor_of(consumer_core& consumer) const { return *children_.at(&consumer).actor; }
   /// Returns nullptr if the consumer is missing or stopped.

@@ -4,14 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <list>
-#include <map>
-#include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "actors/jetstream/consumer/worker_pacing.hpp"
 #include "actors/jetstream/stream/carried_pull.hpp"
@@ -21,24 +16,21 @@
 
 namespace troupe::jetstream {
 
-/// A reply subject of requests with heartbeats, as a `consume()` sends them.
-struct consuming_inbox {
-  std::int64_t batch = 1, max_bytes = 0; // of its largest request
-  std::int64_t busy_until = INT64_MIN;   // a message or status may make its client pull again
-};
-
 struct waiting_pull {
   std::string reply;
   pull_request left; // `batch` and `max_bytes` count down
   worker_ptr worker; // may be null
   std::int64_t expires = never, heartbeat = never;
   bool was_served = false;
-  std::uint64_t checked_in = 0;             // the slice in which the reply had interest
-  std::shared_ptr<consuming_inbox> inbox{}; // may be null
+  std::uint64_t checked_in = 0; // the slice in which the reply had interest
 
   pull_rest rest(std::int64_t now) const;
   bool is_held() const { return worker && worker->pacing.waits(); }
 };
+
+/// Returns the header block that ends a request with that status. A consume of nats.js, which has
+/// heartbeats, pulls again after a timeout but not after a change of leader, so it gets a timeout.
+std::string final_status(const pull_request& left, const status_line& why);
 
 /// A message in search of a request.
 struct pull_offer {
@@ -63,11 +55,6 @@ public:
                     std::int64_t now);
   /// Its first heartbeat is due at once: the client has waited for a part of the interval.
   void resume(std::string_view reply, const pull_rest& rest, worker_ptr worker, std::int64_t now);
-  /// By reply subject, for `resume` after a time in which requests find no responders. A busy inbox
-  /// may lose one then, so it gets a timeout for all that it may await. `has_limits`: the consumer
-  /// bounds the size of a request.
-  std::vector<std::pair<std::string, pull_rest>> export_requests(bool has_limits,
-                                                                 std::int64_t now) const;
   /// Interest may have changed since the last pick().
   void begin_slice() { ++slice_; }
   /// The request for a message, or nullptr. Ends requests that cannot be served any more.
@@ -84,24 +71,17 @@ public:
   void on_drained() { end_no_wait(true); }
   /// pick() has found no request: the same, except for those that only wait for their worker.
   void on_unwanted() { end_no_wait(false); }
-  void clear() { waiting_.clear(); }
   void end_all(const status_line& why);
 
 private:
   using place = std::list<waiting_pull>::iterator;
 
   place end(place request, const status_line& why);
-  /// nullptr: it is beyond a bound.
-  std::shared_ptr<consuming_inbox> inbox_of(std::string_view reply, std::int64_t now);
-  /// As `end`, while the consumer goes on.
-  place end_at(std::int64_t now, place request, const status_line& why);
   void end_no_wait(bool also_held);
   void move_behind_equals(place request);
 
   stream_port& port_;
   std::list<waiting_pull> waiting_;
-  std::map<std::string, std::shared_ptr<consuming_inbox>, std::less<>> inboxes_;
-  std::size_t new_inboxes_ = 0; // since the last sweep
   place picked_;
   std::int64_t next_deadline_ = never;
   std::uint64_t slice_ = 1;

@@ -91,12 +91,10 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   if (auto ok = quarantine_forked_stream(*parts.storage, job.stream.meta, setup.store); !ok)
     return ok;
   if (setup.group) join_group(parts, job, setup);
-  setup.inherited_pulls = std::move(job.carried.legacy.pulls);
-  setup.inherited_publishers = std::move(job.carried.legacy.publishers);
-  setup.inherited_batches = std::move(job.carried.legacy.batches);
-  setup.inherited_ids = std::exchange(job.carried, {}).legacy.ids;
   choose_role(setup);
-  auto spawned = spawn_stream(parts.front->gate_of(job.account, job.name).home(), std::move(setup));
+  job.carried = {};
+  auto spawned = spawn_stream(parts.front->gate_of(job.account, job.name).home(), std::move(setup),
+                              job.suspended);
   if (!spawned) return spawned.error();
   job.spawned = std::move(*spawned);
   job.done.actor_id = job.spawned.handle.id();

@@ -19,6 +19,7 @@ struct disk_job {
   bool follows_failure = false; // the commit thread may still have writes of the last actor
   stream_succession carried;    // `open_files` uses it up, `regroup` changes it
   stream_setup setup;           // for `open_files`, as far as the manager knows it
+  stream_handle suspended;      // takes the files of `open_files`, in place of a new actor
 
   step_result done;
   spawned_stream spawned;

@@ -128,6 +128,11 @@ private:
     const auto on_info = [end](const stream_info_ptr& info) { end({true, info}); };
     if (const auto* change = std::get_if<change_stream_ptr>(&what))
       self_->request(stream, caf::infinite, *change).then(on_info, on_error);
+    else if (const auto* next = std::get_if<resume_stream_ptr>(&what))
+      self_->request(stream, caf::infinite, *next).then(on_info, on_error);
+    else if (std::holds_alternative<suspend_stream>(what))
+      self_->request(stream, caf::infinite, suspend_stream{})
+          .then([end](const unfiled_state_ptr& unfiled) { end({true, {}, {}, unfiled}); }, on_error);
     else if (const auto* how = std::get_if<finish_stream>(&what))
       self_->request(stream, caf::infinite, *how)
           .then([end](order_done) { end({true}); }, on_error);

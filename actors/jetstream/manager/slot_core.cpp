@@ -281,7 +281,7 @@ bool slot_core::plan_alignment(const slot_orders::assign& order) {
 void slot_core::plan_leaving(const stream_assignment& stream) {
   if (stream_.id() == stream.id) {
     note("has left this server, which deletes its replica", false);
-    add(step_kind::suspend);
+    add(step_kind::finish);
   }
   plan(stream_tombstone{stream.id, {}, {}, {}});
   // A later replica must not find the log of this one.

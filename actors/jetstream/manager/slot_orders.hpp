@@ -123,7 +123,7 @@ enum class step_kind : std::uint8_t {
   change,
   finish,
   finish_deleted, // its consumers and sources end for good
-  suspend,        // another actor may follow, so its clients hear of a change of leader
+  suspend,        // the actor gives up its files, and the `start` of this order resumes it
   // Disk jobs.
   create_folder,
   store_restored,
@@ -132,7 +132,7 @@ enum class step_kind : std::uint8_t {
   record_empty_start,
   remove_folder,
   quarantine,
-  open_files, // and spawn the actor
+  open_files, // and spawn the actor, unless one is suspended
   regroup,
   drop_group,
   read_consumers,

@@ -17,12 +17,14 @@
 
 namespace troupe::jetstream {
 
-using stream_call = std::variant<open_stream, change_stream_ptr, finish_stream, report_stream>;
+using stream_call = std::variant<open_stream, change_stream_ptr, suspend_stream, resume_stream_ptr,
+ finish_stream, report_stream>;
 
 struct stream_answer {
   bool has_come = false; // false: the actor has ended
   stream_info_ptr info{};
   stream_snapshot_ptr report{};
+  unfiled_state_ptr unfiled{};
   bool was_sent = true; // false: for want of memory; the actor may live
 };
 

@@ -27,10 +27,10 @@ namespace troupe::jetstream {
 
 class stream_link;
 
-/// From one actor of a stream to the next, when it gains or loses its group.
+/// The files of a stream between its suspension and its next opening.
 struct stream_succession {
-  std::shared_ptr<storage::file_system> files;
-  stream_legacy legacy;
+  std::shared_ptr<storage::file_system> files{};
+  unfiled_state_ptr unfiled{}; // nullptr once the files have it
   bool founds = false; // it is the only voter of a new group
 };
 

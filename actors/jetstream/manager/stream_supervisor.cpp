@@ -207,6 +207,7 @@ void stream_supervisor::drive(slot& s) {
     s.is_driven = true;
     contain_failure([&] { publish(s); });
     if (const auto* outcome = std::get_if<slot_outcome>(&next)) {
+      contain_failure([&] { finish_suspended(s); });
       slot_result done = std::exchange(s.gathered, {});
       done.how = outcome->how;
       for (const std::uint64_t ticket : outcome->tickets)
@@ -242,10 +243,6 @@ void stream_supervisor::publish(slot& s) {
   static_cast<local_stream&>(stream) = std::move(now);
   if (stream.actor_id == 0) ended = std::exchange(stream.actor, nullptr);
   lock.unlock();
-  if (stream.state == slot_state::offline) {
-    stream.successor.legacy.batches.clear();
-    stream.successor.legacy.pulls.clear();
-  }
   if (!before) return;
   enroll(s.of, stream);
   report_options(*before, stream.meta);
@@ -271,6 +268,7 @@ void stream_supervisor::begin(slot& s, const slot_step& step) {
     if (is_disk_job(step.kind)) begin_job(s, step);
     else if (step.kind == step_kind::start) start_actor(s);
     else if (step.kind == step_kind::change) change_actor(s);
+    else if (step.kind == step_kind::suspend) suspend_actor(s);
     else finish_actor(s, step.kind);
   } catch (const std::exception& e) {
     if (phase_ == node_phase::starting) throw;
@@ -290,6 +288,7 @@ void stream_supervisor::begin_job(slot& s, const slot_step& step) {
   job->follows_failure = std::exchange(s.has_failed_actor, false);
   if (stream_entry* stream = s.of.find(s.name)) {
     if (step.kind == step_kind::open_files) job->setup = setup_of(s, *stream);
+    job->suspended = s.suspended;
     job->carried = std::exchange(stream->successor, {});
   }
   pool_.submit(job);
@@ -321,6 +320,7 @@ void stream_supervisor::on_job_done(disk_job& job) {
     if (job.spawned.handle) stream->files = job.files;
   }
   s.has_failed_actor |= job.follows_failure; // the job has not run
+  if (job.spawned.resumes) s.suspended = nullptr;
   s.spawned = std::move(job.spawned);
   s.gathered.consumers = std::move(job.consumers);
   s.core.on_step(job.done);
@@ -333,7 +333,8 @@ void stream_supervisor::on_job_done(disk_job& job) {
 
 void stream_supervisor::start_actor(slot& s) {
   const stream_handle& actor = s.spawned.handle;
-  actor->attach_functor([tell = on_failure_, system = parts_.system, account = s.account,
+  const resume_stream_ptr resumes = std::exchange(s.spawned.resumes, nullptr);
+  if (!resumes) actor->attach_functor([tell = on_failure_, system = parts_.system, account = s.account,
                          name = s.name, id = actor.id()](const caf::error& why) {
     if (why != caf::exit_reason::user_shutdown) tell({account, name, system->render(why), id});
   });
@@ -349,6 +350,7 @@ void stream_supervisor::start_actor(slot& s) {
     if (answer.info) caf::anon_send(stream.actor, limits_of(s.of, stream.replicas()));
     on_answer(s, answer, "the stream failed at its start");
   };
+  if (resumes) return calls_.call(s.account, actor, resumes, then);
   if (phase_ == node_phase::running) return calls_.call(s.account, actor, open_stream{}, then);
   s.spawned.open_now();
   then({true});
@@ -366,18 +368,26 @@ void stream_supervisor::change_actor(slot& s) {
               });
 }
 
-void stream_supervisor::finish_actor(slot& s, step_kind how) {
+void stream_supervisor::suspend_actor(slot& s) {
   stream_entry& stream = s.of.streams.at(s.name);
-  finish_stream order{how == step_kind::finish_deleted};
-  if (how == step_kind::suspend) {
-    stream.successor.files = stream.files.lock();
-    order.legacy = std::make_shared<stream_legacy>();
-  }
-  calls_.call(s.account, stream.actor, order,
-              [this, &s, &stream, order](const stream_answer& answer) {
-                if (order.legacy) stream.successor.legacy = std::move(*order.legacy);
+  stream.successor.files = stream.files.lock();
+  calls_.call(s.account, stream.actor, suspend_stream{},
+              [this, &s, &stream](const stream_answer& answer) {
+                if (answer.has_come) s.suspended = stream.actor;
+                stream.successor.unfiled = answer.unfiled;
                 on_answer(s, answer, nullptr);
               });
+}
+
+void stream_supervisor::finish_suspended(slot& s) {
+  if (stream_handle actor = std::exchange(s.suspended, nullptr))
+    calls_.call(s.account, std::move(actor), finish_stream{}, [](const stream_answer&) {});
+}
+
+void stream_supervisor::finish_actor(slot& s, step_kind how) {
+  calls_.call(s.account, s.of.streams.at(s.name).actor,
+              finish_stream{how == step_kind::finish_deleted},
+              [this, &s](const stream_answer& answer) { on_answer(s, answer, nullptr); });
 }
 
 void stream_supervisor::on_answer(slot& s, const stream_answer& answer, const char* failure) {

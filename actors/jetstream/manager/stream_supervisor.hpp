@@ -81,6 +81,7 @@ private:
     slot_core core;
     slot_result gathered{};
     std::shared_ptr<stream_link> link{}; // these two from `open_files` to the end of `start`
+    stream_handle suspended{};
     spawned_stream spawned{};
     nanos step_began{};
     bool has_failed_actor = false, is_driven = false;
@@ -97,6 +98,9 @@ private:
   stream_setup setup_of(slot& s, const stream_entry& stream) const;
   void start_actor(slot& s);
   void change_actor(slot& s);
+  void suspend_actor(slot& s);
+  /// Ends an actor that its order has suspended and not resumed.
+  void finish_suspended(slot& s);
   void finish_actor(slot& s, step_kind how);
   /// `failure`: for an actor that has ended; nullptr if that does the step too.
   void on_answer(slot& s, const stream_answer& answer, const char* failure);

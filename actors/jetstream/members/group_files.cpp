@@ -164,13 +164,9 @@ result<void> group_files::leave_group() {
                            consumers_->take_entries());
 }
 
-result<void> group_files::begin_group(const stream_legacy& legacy) {
-  std::vector<storage::stored_consumer> all = consumers_->take_entries();
-  if (legacy.consumers) {
-    if (is_in_memory_) all.clear();
-    for (const storage::stored_consumer& one : *legacy.consumers)
-      if (is_in_memory_ || one.number == storage::consumer_number{}) all.push_back(one);
-  }
+result<void> group_files::begin_group(const unfiled_state& unfiled) {
+  std::vector<storage::stored_consumer> all = unfiled.complete(
+      consumers_->take_entries(), is_in_memory_ ? storage::medium::memory : storage::medium::disk);
   const raft::log_position at{store_->mark().index + beyond_first_entries, raft::term_number{1}};
   store_->set_mark(at);
   return replace_consumers(at, std::move(all));

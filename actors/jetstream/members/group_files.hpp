@@ -1,7 +1,7 @@
 // Turns the files of a stream without a group into the first replica of one, and back. A crash at
 // any point leaves files that are good for the `meta` that the stream has then.
 //
-// A disk job of the manager, while the stream has no actor.
+// A disk job of the manager, while the stream is suspended or has no actor.
 #pragma once
 
 #include <chrono>
@@ -9,6 +9,7 @@
 #include <memory>
 #include <span>
 
+#include "actors/jetstream/stream/stream_files.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "storage/consumer_log.hpp"
@@ -32,8 +33,7 @@ public:
   /// Once `meta` has no group: drops the entries of `consumers.log` that only a group needs.
   result<void> leave_group();
   /// Marks both files with an entry that no log has, so that each other replica takes a transfer.
-  /// `legacy` has the consumers that the stream has kept in memory.
-  result<void> begin_group(const stream_legacy& legacy);
+  result<void> begin_group(const unfiled_state& unfiled);
   /// For a group that was to start with `begin_group`: it has run without those files. That shows
   /// only while its log is short.
   bool lacks_beginning(const storage::stored_group& stored) const;

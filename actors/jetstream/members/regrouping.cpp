@@ -60,17 +60,16 @@ result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& me
       if (auto ok = parts.storage->watch->add_empty_start(meta, place->store.directory); !ok)
         return ok;
     if (auto ok = files->apply_log(*cluster.log, old); !ok) return ok;
-    if (carried.legacy.commands)
-      if (auto ok = files->apply(*carried.legacy.commands); !ok) return ok;
-    carried.legacy.commands.reset();
+    if (carried.unfiled)
+      if (auto ok = files->apply(carried.unfiled->commands); !ok) return ok;
+    carried.unfiled.reset();
     if (auto ok = store_group(parts, meta, 0, {}); !ok) return ok;
-    carried.legacy.consumers.reset(); // a group has logged them all
     if (auto ok = files->leave_group(); !ok) return ok;
     if (auto ok = reset_group(*cluster.log, old); !ok) return ok;
     log::info("Stream '{} > {}' goes on with this replica alone", meta.account, meta.name);
   }
   if (wanted.group == 0) return {};
-  if (auto ok = files->begin_group(carried.legacy); !ok) return ok;
+  if (auto ok = files->begin_group(carried.unfiled ? *carried.unfiled : unfiled_state{}); !ok) return ok;
   if (meta.id != 0)
     if (auto ok = reset_group(*cluster.log, raft::group_id{wanted.group}, cluster.self); !ok)
       return ok;

@@ -1,7 +1,7 @@
 // Takes this node's copy of a stream out of its group, into a new group of which it is the only
 // voter, or both. The stream takes no messages meanwhile.
 //
-// A disk job of the manager, while the stream has no actor.
+// A disk job of the manager, while the stream is suspended or has no actor.
 #pragma once
 
 #include "actors/jetstream/manager/manager_parts.hpp"

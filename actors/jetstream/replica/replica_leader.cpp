@@ -40,6 +40,7 @@ replica_leader::replica_leader(const replica_parts& stream, const leader_parts& 
           s_.bus, [this](const routing::message& m) { take_repeats(m); }, repeat_group_) {
   const storage::log_content stored = g_.files.content();
   load_config(stored.metadata);
+  if (s_.service.is_paused()) g_.pulls.on_own_handover();
   const waiting_pulls::inbox_map earlier =
       g_.pulls.take_over(g_.member.previous_term(), term_, s_.turns.home().now());
   g_.files.lead();

@@ -179,6 +179,8 @@ void stream_replica::begin_turn() {
   read_notes();
   // A leader of 0.1.0 hands over without naming its last commit.
   if (!member_.is_leader() || member_.level() == first_level) republished_ = member_.committed();
+  // The clients that have waited for this replica belong to that leader.
+  if (member_.leader() != raft::node_id{} && !member_.is_leader()) s_.service.end_pause();
   admit_slices();
   if (files_ && !is_finishing_) follow();
   relay_.advance(!leader_ ? role::other : leader_->is_draining() ? role::draining : role::serving);

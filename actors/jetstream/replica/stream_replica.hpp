@@ -65,9 +65,7 @@ public:
   }
   /// No disk work waits for the node's log.
   bool may_flush() const override;
-  std::vector<raft::log_entry> unlogged_commands() const override {
-    return member_.unlogged_commands();
-  }
+  unfiled_state unfiled() const override { return {std::nullopt, member_.unlogged_commands()}; }
 
   std::int64_t consumer_count() const override;
   stream_report begin_report(stream_info info, const report_stream& wanted) const override;

@@ -42,6 +42,11 @@ public:
   /// It serves from now on. Returns the earlier leaders' subjects; with their requests only if no
   /// other leader has served since, and their own cannot have ended one for its expiry.
   inbox_map take_over(raft::term_number previous, raft::term_number term, nanos now);
+  /// Call it before `take_over` if the stream has served here until now, and has lost no request.
+  void on_own_handover() {
+    has_last_list_ = true;
+    term_ = raft::term_number{UINT64_MAX};
+  }
   /// Returns whether the previous leader has drained and sent its last list. Its relay then brings
   /// the requests that it has taken since.
   bool follows_handover() const { return follows_handover_; }

@@ -377,10 +377,10 @@ void request_server::refuse_call(const api_error& why) {
   if (!request.reply.empty()) bus_.answer(request.reply, {}, response);
 }
 
-void request_server::give_back_all() {
+void request_server::give_back_all(bool keeps_gets) {
   while (!parked_.empty())
     unpark(false);
-  while (!setup_.group && !gets_.requests.empty())
+  while (!keeps_gets && !gets_.requests.empty())
     pop(gets_);
   for (; !calls_.requests.empty(); pop(calls_))
     setup_.manager->give_back(origins_.front());

@@ -54,8 +54,8 @@ public:
 
   /// The stream cannot work.
   void refuse_all(const api_error& why);
-  /// The stream ends: the manager answers instead. A replica keeps its gets.
-  void give_back_all();
+  /// The stream ends: the manager answers the calls instead.
+  void give_back_all(bool keeps_gets);
 
   // A leader's responses wait for its group, and are counted when they leave, in their order.
   bool has_held_calls() const { return !held_calls_.empty(); }

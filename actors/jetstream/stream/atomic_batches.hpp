@@ -29,7 +29,7 @@ public:
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now, held_answers& out);
 
-  /// Closes them all, for `resume` of the stream's next actor or leader.
+  /// Closes them all, for `resume` of the stream's next leader.
   staged_batches take_all();
   /// Skips a batch whose id is open, or that the limits have no room for.
   void resume(staged_batches all, std::int64_t now);

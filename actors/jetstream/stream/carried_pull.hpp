@@ -1,4 +1,4 @@
-// A waiting pull request on its way to the stream's next leader or actor.
+// A waiting pull request on its way to the stream's next leader or role.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,6 @@ struct delivery_mark {
 struct pull_rest {
   pull_request left; // `batch`, `max_bytes` and `expires` are what remains
   bool was_served = false;
-  bool is_over = false; // only its timeout is left to send. Never in a note
 };
 
 struct carried_pull {

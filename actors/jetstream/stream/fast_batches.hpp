@@ -28,6 +28,10 @@ public:
   std::vector<open_fast_batch> all() const;
   /// Of an earlier leader, whose messages are all committed.
   void resume(const open_fast_batch& one, std::int64_t now);
+  /// Keeps the batches although the core has just replaced its store, which has lost no message.
+  void outlast_store() {
+    if (generation_ + 1 == core_.generation()) ++generation_;
+  }
   std::int64_t next_due() const { return open_.next_due(); }
   void expire(std::int64_t now);
 

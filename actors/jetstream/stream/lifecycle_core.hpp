@@ -91,6 +91,8 @@ public:
   // The end.
 
   void finish();
+  /// It has finished and given up its files, but its actor stays for another role.
+  void suspend() { phase_ = stream_phase::abandoning; }
   bool may_end(bool has_open_writes) const;
 
 private:

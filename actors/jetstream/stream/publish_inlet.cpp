@@ -44,20 +44,18 @@ void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
                          const storage::stream_metadata& stored, bool follows_relay) {
   // A stream without a group stays open while it replaces its store.
   if (std::exchange(commits_, &commits) != nullptr || setup_.place.id == 0) return;
-  const bool had_stamps = std::exchange(table_, nullptr) != nullptr;
-  filters_.clear();
+  subjects_.regroup(queue(), bus_.queue());
+  const std::shared_ptr<sender_table> earlier = std::exchange(table_, nullptr);
+  const bool was_paused = std::exchange(is_paused_, false);
+  if (!was_paused) filters_.clear();
   group_ = publish_group(setup_.place.id);
   const bool has_standby = bus_.shard().core().has_interest(publish_probe_subject(group_));
   invites_stamps_ |= has_standby;
   if (auto logged = std::make_shared<sender_table>(false, now());
       log != nullptr && log_.emplace(*log).load(stored, *logged, now()))
     return begin_stamps(std::move(logged), true);
-  if (const auto& carried = setup_.inherited_publishers;
-      carried && carried->senders && carried->senders->is_settled()) {
-    invites_stamps_ = true;
-    return begin_stamps(carried->senders, false);
-  }
-  if (had_stamps || (is_due_for_stamps() && !follows_relay) || has_standby)
+  if (was_paused && earlier && earlier->is_settled()) return begin_stamps(earlier, false);
+  if (earlier || (is_due_for_stamps() && !follows_relay) || has_standby)
     begin_stamps(std::make_shared<sender_table>(commits.committed() == stream_seq{}, now()), false);
 }
 
@@ -134,9 +132,16 @@ void publish_inlet::announce_end(const std::set<std::string>& filters, bool is_l
 }
 
 void publish_inlet::close() {
+  pause();
+  subscribe({});
+  is_paused_ = false;
+}
+
+void publish_inlet::pause() {
+  is_paused_ = true;
   asked_.clear();
   seal();
-  subscribe({});
+  ignored_.set({});
   if (commits_ != nullptr && table_) table_->drop_unfinished();
   commits_ = nullptr;
   log_.reset();

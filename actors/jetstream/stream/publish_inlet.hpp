@@ -35,6 +35,8 @@ public:
   void set_subjects(const std::vector<std::string>& subjects);
   /// They do wait after this. May be called repeatedly.
   void close();
+  /// As `close`, but keeps the subscriptions, and the senders for the next `load`.
+  void pause();
   /// In each turn, unless a relay is busy. Returns when it is due next.
   nanos advance();
 
@@ -93,7 +95,7 @@ private:
   std::map<std::uint64_t, publish_stamp> asked_; // the probes of this turn, by sender
   std::uint64_t leadership_ = 0;
   nanos stamps_at_ = nanos::max(); // while it announces
-  bool has_far_publishers_ = false;
+  bool has_far_publishers_ = false, is_paused_ = false;
   /// Set once the table is committed. A successor without the table may take plain publishes, and
   /// would store a sender's repeats twice.
   bool invites_stamps_ = false;

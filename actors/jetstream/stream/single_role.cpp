@@ -136,9 +136,11 @@ void single_role::send_answers(const held_answers& answers) {
 }
 
 void single_role::finish(bool is_deleted) {
-  s_.service.end_requests(is_deleted);
-  s_.service.refuse_waiting(
-      make_api_error(is_deleted ? api_errc::stream_not_found : api_errc::cluster_not_avail));
+  if (!s_.service.is_paused()) {
+    s_.service.end_requests(is_deleted);
+    s_.service.refuse_waiting(
+        make_api_error(is_deleted ? api_errc::stream_not_found : api_errc::cluster_not_avail));
+  }
   if (!s_.life.is_sound()) send_answers(commits_->give_up());
   s_.service.close();
   if (s_.life.is_sound()) s_.service.save_progress();

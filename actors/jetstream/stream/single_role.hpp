@@ -29,6 +29,7 @@ public:
   void end_turn() override;
   void on_written(const commit_unit& unit) override;
   void finish(bool is_deleted) override;
+  unfiled_state unfiled() const override { return {s_.service.list_entries()}; }
 
   std::uint64_t unit_of_change() const override { return checkpoint_unit_; }
   std::int64_t consumer_count() const override { return s_.setup.facts.consumers; }

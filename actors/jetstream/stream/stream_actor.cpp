@@ -18,20 +18,26 @@ void send_outcome(const caf::actor_addr& to, file_outcome outcome) {
   weak_handle<stream_handle>{to}(std::make_shared<file_outcome>(std::move(outcome)));
 }
 
+std::string queue_of(const stream_setup& setup) {
+  return setup.group ? stream_queue(value(setup.group->id)) : std::string();
+}
+
+lifecycle_core lifecycle_of(const stream_setup& setup) {
+  return {{setup.tools->most_waiting_messages, setup.tools->most_waiting_bytes},
+          setup.store.kind != storage::medium::memory || setup.group};
+}
+
 } // namespace
 
 stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_files files)
     : pinned(cfg), setup_(std::move(setup)), turns_(home(), ctrl(), setup_, [this] { work(); }),
       alarm_(home(), [this] { turns_.soon(); }),
       bus_(*this, *setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)},
-           setup_.group ? stream_queue(value(setup_.group->id)) : std::string(),
-           setup_.tools->max_payload),
-      life_({setup_.tools->most_waiting_messages, setup_.tools->most_waiting_bytes},
-            !is_in_memory() || setup_.group),
+           queue_of(setup_), setup_.tools->max_payload),
+      life_(lifecycle_of(setup_)),
       service_({setup_, bus_, turns_, alarm_, life_, *this}), log_(std::move(files.consumers)),
       noted_hole_(files.hole) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
-  if (const auto ids = std::exchange(setup_.inherited_ids, {})) core_->inherit_ids(*ids);
 }
 
 stream_actor::~stream_actor() = default;
@@ -70,7 +76,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         fail(std::make_exception_ptr(std::runtime_error(job.reason)));
       },
       [this](raft::log_result& what) {
-        role_->on_log_result(what);
+        if (role_) role_->on_log_result(what);
         after_message();
       },
       [this](const take_turn&) { after_message(); },
@@ -80,9 +86,20 @@ stream_actor::behavior_type stream_actor::make_behavior() {
       },
       [this](const finish_stream& how) -> caf::result<order_done> {
         finishing_ = make_response_promise<order_done>();
-        if (how.legacy) bequeath(*how.legacy);
-        finish(how.deleted);
+        if (role_) finish(how.deleted);
+        else finish_if_done();
         return *finishing_;
+      },
+      [this](const suspend_stream&) -> caf::result<unfiled_state_ptr> {
+        suspending_ = make_response_promise<unfiled_state_ptr>();
+        const bool is_flushed = core_->awaits_resident_store() && core_->is_on_hold();
+        if (life_.is_sound() || is_flushed) service_.pause();
+        finish(false);
+        return *suspending_;
+      },
+      [this](const resume_stream_ptr& next) {
+        resume(*next);
+        return describe_once_known();
       },
   };
 }
@@ -103,7 +120,11 @@ void stream_actor::open() {
 }
 
 void stream_actor::start_parts() {
-  const storage::log_content stored = log_->take_content();
+  std::vector<storage::stored_consumer> entries = log_->take_entries();
+  // It resumes without a group although it was to get one.
+  if (const auto unfiled = std::exchange(unfiled_, nullptr); unfiled && !setup_.group)
+    entries = unfiled->complete(std::move(entries), setup_.store.kind);
+  const storage::log_content stored(std::move(entries));
   const bool is_whole = log_->notes().empty();
   if (!role_->logs_consumers()) log_.reset();
   commits_.emplace(core_->store(), log_.get(), role_->commit_policy());
@@ -127,18 +148,23 @@ void stream_actor::change(const change_stream& what) {
   role_->on_change();
 }
 
-void stream_actor::bequeath(stream_legacy& out) {
-  out.commands = commands_of_successor_ = std::make_shared<std::vector<raft::log_entry>>();
-  consumer_set* consumers = service_.consumers();
-  const bool is_flushed = core_->awaits_resident_store() && core_->is_on_hold();
-  if (consumers == nullptr || !(life_.is_sound() || is_flushed)) return;
-  // The files have the hashes, unless they lack room. Release 0.1.0 needs the texts.
-  if (is_in_memory() || is_own_disk_full() || id_form_of(*setup_.tools) == id_form::text)
-    out.ids = ids_of_successor_ = std::make_shared<carried_ids>();
-  out.batches = service_.take_atomic_batches();
-  out.publishers = service_.export_publishers();
-  service_.add_metadata_to(out.consumers.emplace(consumers->stored()));
-  out.pulls = service_.take_pulls();
+void stream_actor::resume(resume_stream& next) {
+  stream_setup& setup = next.setup;
+  core_->usage().move_to(std::exchange(setup.usage, nullptr)->tier());
+  setup.facts.complete = setup_.facts.complete;
+  setup.facts.alternates = setup_.facts.alternates;
+  setup_ = std::move(setup);
+  bus_.set_queue(queue_of(setup_));
+  life_ = lifecycle_of(setup_);
+  noted_hole_ = next.files.hole;
+  log_ = std::move(next.files.consumers);
+  core_->follow_outdated(setup_.config);
+  // Only a stream that has served knows all ids.
+  free_elsewhere(core_->replace(std::move(next.files.messages),
+                                service_.is_paused() && noted_hole_ == storage::hole_kind::none));
+  core_->lead(nullptr);
+  core_->set_disk_full(false);
+  open();
 }
 
 void stream_actor::finish(bool is_deleted) {
@@ -158,8 +184,10 @@ void stream_actor::finish_files(bool is_deleted) {
 
 /// In a message handler only: no message may be handled after the files are gone.
 void stream_actor::finish_if_done() {
-  if (!finishing_ || units_under_way_ > 0 || !life_.may_end(commits_ && !commits_->is_idle()))
+  if (!is_finishing() || units_under_way_ > 0 || !life_.may_end(commits_ && !commits_->is_idle()))
     return;
+  if (suspending_) return suspend();
+  service_.end_pause();
   bus_.flush_notices();
   release_files();
   home().publish_now(); // before the node closes the clients
@@ -167,24 +195,37 @@ void stream_actor::finish_if_done() {
   quit(caf::exit_reason::user_shutdown);
 }
 
-void stream_actor::release_files() {
-  turns_.stop();
-  alarm_.cancel();
+void stream_actor::suspend() {
+  bus_.flush_notices();
+  unfiled_ = std::make_shared<const unfiled_state>(role_->unfiled());
+  for (auto& [report, promise] : std::exchange(reports_, {}))
+    promise.deliver(report.take());
+  drop_role();
+  turns_.cancel_calls();
+  service_.unblock();
+  fetches_first_time_ = false;
+  life_.suspend();
+  core_->store().rest(); // closes files
+  std::exchange(suspending_, std::nullopt)->deliver(unfiled_);
+}
+
+void stream_actor::drop_role() {
   observer_->update(nullptr);
   service_.snapshots().end_all();
   service_.release();
-  if (const auto to = std::exchange(commands_of_successor_, {}); to && role_)
-    *to = role_->unlogged_commands();
   role_.reset();
   upkeep_.reset();
   commits_.reset();
-  if (core_) {
-    if (const auto to = std::exchange(ids_of_successor_, {})) *to = core_->take_ids();
-    free_elsewhere({core_->take_ids().table, core_->store().ids().take_ledger()});
-  }
-  core_.reset();
   log_.reset();
   lane_.reset();
+}
+
+void stream_actor::release_files() {
+  turns_.stop();
+  alarm_.cancel();
+  drop_role();
+  if (core_) free_elsewhere(core_->take_ids());
+  core_.reset();
 }
 
 void stream_actor::free_elsewhere(retired_ids ids) {
@@ -196,6 +237,7 @@ void stream_actor::free_elsewhere(retired_ids ids) {
 
 void stream_actor::on_exit() {
   service_.close();
+  service_.end_pause();
   release_files();
   // CAF forgets the promises of an actor that ends.
   const caf::error gone = caf::make_error(caf::sec::request_receiver_down);
@@ -204,6 +246,7 @@ void stream_actor::on_exit() {
   for (auto& [report, promise] : std::exchange(reports_, {}))
     promise.deliver(gone);
   if (finishing_) std::exchange(finishing_, std::nullopt)->deliver(gone);
+  if (suspending_) std::exchange(suspending_, std::nullopt)->deliver(gone);
 }
 
 // Reports.
@@ -277,7 +320,7 @@ stream_actor::take_snapshot(const begin_snapshot& order) {
   auto answer = [promise](snapshot_head head) mutable {
     promise.deliver(std::make_shared<snapshot_head>(std::move(head)));
   };
-  if (service_.consumers() == nullptr || !life_.is_sound() || finishing_)
+  if (service_.consumers() == nullptr || !life_.is_sound() || is_finishing())
     answer({service_.snapshots().refusal()});
   else service_.take_snapshot(order, describe(), std::move(answer));
   return promise;
@@ -301,6 +344,10 @@ void stream_actor::look_for_damage(stream_seq seq, unsigned attempts) {
 // The end of a turn.
 
 void stream_actor::work() {
+  if (service_.is_paused()) [[unlikely]] {
+    service_.check_pause();
+    if (!role_) bus_.flush_notices();
+  }
   if (life_.is_ending() || !commits_) return;
   const busy_scope busy(*this);
   try {
@@ -317,7 +364,7 @@ void stream_actor::work() {
     role_->end_turn();
     if (!core_->clock().is_trusted() && core_->clock().trust() != watched_trust_) turns_.soon();
     check_role_files();
-    if (finishing_ && role_->has_finished()) finish_files(false);
+    if (is_finishing() && role_->has_finished()) finish_files(false);
     if (life_.is_ending()) return;
     if (may_write()) compact();
     else if (!life_.is_sound()) reopen_if_due();
@@ -334,21 +381,21 @@ void stream_actor::work() {
 
 void stream_actor::fail(const std::exception_ptr& why) {
   service_.close();
-  // A group's next leader takes care of the waiting pulls.
-  if (consumer_set* consumers = service_.consumers(); consumers != nullptr && !setup_.group) {
-    try {
-      consumers->end_requests(pull_statuses::leadership_change);
-      bus_.flush_notices();
-    } catch (const std::exception& e) {
-      log::error("{} cannot end its waiting pulls: {}", label_of(setup_), e.what());
-    }
+  try {
+    // A group's next leader takes care of the waiting pulls.
+    const bool ends_pulls = service_.is_paused() || (service_.consumers() && !setup_.group);
+    if (service_.is_paused()) service_.end_pause();
+    else if (ends_pulls) service_.consumers()->end_requests(pull_statuses::leadership_change);
+    if (ends_pulls) bus_.flush_notices();
+  } catch (const std::exception& e) {
+    log::error("{} cannot end its waiting pulls: {}", label_of(setup_), e.what());
   }
   turns_.stop();
   end_with(error_of(why));
 }
 
 std::string stream_actor::fault_label() const {
-  return role_ && !finishing_ ? setup_.account->name() + " > " + setup_.config.name : "";
+  return role_ && !is_finishing() ? setup_.account->name() + " > " + setup_.config.name : "";
 }
 
 void stream_actor::describe_load(observe::actor_facts& facts) {

@@ -6,6 +6,9 @@
 // all of them. When that is done, the PubAcks go out in order and the consumers deliver. Its
 // `stream_role` decides when the service runs and when a unit may be written.
 //
+// A stream that gains or loses its group is *suspended*: it drops its role and its files, the
+// manager converts the files, and the stream resumes in the other role.
+//
 // Lives on a reactor chosen by the hash of account and name. Supervised by the manager.
 #pragma once
 
@@ -42,6 +45,12 @@ struct file_outcome {
   std::variant<unit_written, compaction_ended, files_reopened> what;
 };
 
+/// The setup and the files with which a suspended stream goes on.
+struct resume_stream {
+  stream_setup setup;
+  stream_files files;
+};
+
 class stream_actor final : public pinned<stream_handle::base>, private role_host {
 public:
   stream_actor(caf::actor_config& cfg, stream_setup setup, stream_files files);
@@ -62,11 +71,14 @@ protected:
 private:
   void start_parts();
   void change(const change_stream& what);
-  void bequeath(stream_legacy& out);
+  void resume(resume_stream& next);
+  bool is_finishing() const { return finishing_ || suspending_; }
   void finish(bool is_deleted);
   void finish_files(bool is_deleted);
   void finish_if_done();
   void after_message();
+  void suspend();
+  void drop_role();
   void release_files();
   void free_elsewhere(retired_ids ids);
 
@@ -120,7 +132,7 @@ private:
 
   // These end before the stream answers `finish_stream`.
   std::optional<stream_core> core_;
-  std::unique_ptr<stream_role> role_; // from `open` on
+  std::unique_ptr<stream_role> role_; // from `open` on, unless it is suspended
   // These are made anew when the files are opened again.
   std::unique_ptr<storage::consumer_log> log_;
   storage::hole_kind noted_hole_;
@@ -135,8 +147,8 @@ private:
   std::vector<std::pair<stream_report, caf::typed_response_promise<stream_snapshot_ptr>>> reports_;
   std::uint64_t report_turn_ = 0; // the last that has advanced one
   bool fetches_first_time_ = false;
-  std::shared_ptr<carried_ids> ids_of_successor_; // takes the table at the end
-  std::shared_ptr<std::vector<raft::log_entry>> commands_of_successor_;
+  unfiled_state_ptr unfiled_; // while it is suspended
+  std::optional<caf::typed_response_promise<unfiled_state_ptr>> suspending_;
   std::optional<caf::typed_response_promise<order_done>> finishing_;
 };
 

@@ -119,6 +119,16 @@ void bus_subscriptions::set(const std::set<std::string>& filters) {
   watch_imports();
 }
 
+void bus_subscriptions::regroup(std::string_view queue, std::string_view import_queue) {
+  if (queue == queue_ && import_queue == import_queue_) return;
+  std::set<std::string> filters;
+  add_filters_to(filters);
+  set({});
+  queue_ = std::string(queue);
+  import_queue_ = std::string(import_queue);
+  set(filters);
+}
+
 void bus_subscriptions::set_one(const std::string& filter, bool is_wanted) {
   const bool was_empty = subscriptions_.empty();
   if (is_wanted) subscribe(filter);

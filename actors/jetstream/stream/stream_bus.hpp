@@ -24,8 +24,9 @@ public:
   /// `queue`: the group in which the stream subscribes; may be empty.
   stream_bus(busy_actor& stream, routing::account& account, stream_turns& turns, client_id id,
              std::string queue = {}, std::int64_t max_payload = -1)
-      : stream_(stream), account_(account), turns_(turns), id_(id), queue_(std::move(queue)),
-        consumer_queue_(queue_.empty() ? std::string() : queue_ + ".c"), max_payload_(max_payload) {
+      : stream_(stream), account_(account), turns_(turns), id_(id), max_payload_(max_payload) {
+    set_queue(std::move(queue));
+    settle_consumer_queue();
   }
 
   const std::string& account_name() const { return account_.name(); }
@@ -38,6 +39,15 @@ public:
   std::string_view queue() const { return queue_; }
   /// Another group than the stream's, whose subjects may cover the acks and pulls of its consumers.
   std::string_view consumer_queue() const { return consumer_queue_; }
+  /// Returns the group in which the consumers take their messages. After `set_queue` that stays the
+  /// earlier one for a while, and they only announce the new one. A message that is under way at
+  /// the switch then names both, and counts once.
+  std::string_view present_consumer_queue() const { return present_consumer_queue_; }
+  void set_queue(std::string queue) {
+    queue_ = std::move(queue);
+    consumer_queue_ = queue_.empty() ? std::string() : queue_ + ".c";
+  }
+  void settle_consumer_queue() { present_consumer_queue_ = consumer_queue_; }
   bool has_leaf_connections() const { return account_.leafs() + account_.leafs_elsewhere() > 0; }
 
   bool has_interest(std::string_view subject) const override;
@@ -83,7 +93,7 @@ private:
   routing::account& account_;
   stream_turns& turns_;
   client_id id_;
-  std::string queue_, consumer_queue_;
+  std::string queue_, consumer_queue_, present_consumer_queue_;
   std::int64_t max_payload_; // -1: no limit
   held_messages* held_ = nullptr;
   std::function<void(const pull_event&)> on_pull_;
@@ -116,11 +126,10 @@ public:
     follows_imports_ = false;
     set(filters);
   }
-  /// Ends the subscriptions; the next ones are in this group. Imports keep the first one.
-  void move_to(std::string_view queue) {
-    set({});
-    queue_ = queue;
-  }
+  /// Moves the subscriptions to that group, and their imports to `import_queue`.
+  void regroup(std::string_view queue, std::string_view import_queue);
+  /// As `regroup`, but the imports keep their group.
+  void move_to(std::string_view queue) { regroup(queue, import_queue_); }
   void add_filters_to(std::set<std::string>& all) const {
     for (const auto& [filter, sub] : subscriptions_)
       all.insert(filter);
@@ -141,7 +150,7 @@ private:
   stream_bus& bus_;
   busy_actor& actor_;
   handler on_message_, on_traced_;
-  std::string_view queue_, import_queue_;
+  std::string queue_, import_queue_;
   bool is_private_ = false, follows_imports_ = true;
   std::map<std::string, routing::subscription*> subscriptions_;
   shadow_subscriptions shadows_;

@@ -24,21 +24,6 @@ bool is_hash_of(std::string_view id, std::string_view text) {
   return storage::is_hashed_id(id) && storage::hash_of_id(id) == storage::hash_of_id(text);
 }
 
-/// See `stream_core::ids_without_message`. The table may be that of an earlier core.
-id_page page_of_gone_ids(const dedupe_table& ids, const stream_clock& clock,
-                         const std::string& last_id, const storage::stream_store& store,
-                         stream_seq last, std::uint64_t before, std::size_t bytes) {
-  id_page out;
-  const auto take = [&](const std::string& id, stream_seq seq, std::int64_t time) {
-    if (seq > last || store.contains(seq)) return;
-    // Release 0.1.0 would take the hash for the text of the last id.
-    out.ids.push_back(
-        {seq == last && is_hash_of(id, last_id) ? last_id : id, seq, clock.wall(time)});
-  };
-  out.begin = ids.for_page(before, bytes, take);
-  return out;
-}
-
 } // namespace
 
 stream_core::stream_core(stream_config config, opened_store store,
@@ -48,6 +33,8 @@ stream_core::stream_core(stream_config config, opened_store store,
 }
 
 retired_ids stream_core::replace(opened_store store, bool keeps_ids) {
+  if (keeps_ids && store.last_id.empty() && store.store->totals().last == store_->totals().last)
+    store.last_id = last_id_; // its message may be gone
   if (keeps_ids) store.store->ids().inherit(store_->ids(), store.store->totals().last);
   retired_ids retired{std::move(store.ids),
                       store_ ? store_->ids().take_ledger() : storage::id_ledger{}};
@@ -184,17 +171,15 @@ void stream_core::lead(
 
 id_page stream_core::ids_without_message(stream_seq last, std::uint64_t before,
                                          std::size_t bytes) const {
-  return page_of_gone_ids(ids_, clock_, last_id_, *store_, last, before, bytes);
-}
-
-void stream_core::inherit_ids(const carried_ids& earlier) {
-  constexpr std::size_t page_bytes = 128 << 10;
-  for (id_page page{UINT64_MAX, {}}; page.begin != 0;) {
-    page = page_of_gone_ids(earlier.table, earlier.clock, earlier.last_id, *store_,
-                            store_->totals().last, page.begin, page_bytes);
-    for (const known_id& one : page.ids)
-      add_older_id(one);
-  }
+  id_page out;
+  const auto take = [&](const std::string& id, stream_seq seq, std::int64_t time) {
+    if (seq > last || store_->contains(seq)) return;
+    // Release 0.1.0 would take the hash for the text of the last id.
+    out.ids.push_back(
+        {seq == last && is_hash_of(id, last_id_) ? last_id_ : id, seq, clock_.wall(time)});
+  };
+  out.begin = ids_.for_page(before, bytes, take);
+  return out;
 }
 
 // Messages.

@@ -32,13 +32,6 @@
 
 namespace troupe::jetstream {
 
-/// The ids of a stream whose actor has ended, for its next actor on this node.
-struct carried_ids {
-  dedupe_table table;
-  stream_clock clock; // of the table's times
-  std::string last_id;
-};
-
 class stream_core {
 public:
   stream_core(stream_config config, opened_store store, std::unique_ptr<stream_usage> usage);
@@ -100,10 +93,8 @@ public:
   /// Of a page as in `dedupe_table::for_page`, the ids of messages up to `last` that are gone.
   id_page ids_without_message(stream_seq last, std::uint64_t before, std::size_t bytes) const;
   void set_id_form(id_form form) { ids_.set_form(form); }
-  /// Gives up the table of ids. The core must take no message afterwards.
-  carried_ids take_ids() { return {std::exchange(ids_, {}), clock_, std::exchange(last_id_, {})}; }
-  /// Adds the ids of the messages that the store has had, and lacks now. O(ids): not on a reactor.
-  void inherit_ids(const carried_ids& earlier);
+  /// Gives up the ids. The core must take no message afterwards.
+  retired_ids take_ids() { return {std::exchange(ids_, {}), store_->ids().take_ledger()}; }
 
   // The log. Each text follows the stream's name in a line.
 

@@ -9,6 +9,15 @@
 
 namespace troupe::jetstream {
 
+std::vector<storage::stored_consumer>
+unfiled_state::complete(std::vector<storage::stored_consumer> logged, storage::medium kind) const {
+  if (!entries) return logged;
+  if (kind == storage::medium::memory) return *entries; // its log is that of an earlier group
+  for (const storage::stored_consumer& one : *entries)
+    if (one.number == storage::consumer_number{}) logged.push_back(one);
+  return logged;
+}
+
 storage::extent_rule extent_rule_of(const stream_config& config, storage::medium kind,
                                     bool is_replica) {
   if (is_replica || kind != storage::medium::disk) return storage::extent_rule::none;

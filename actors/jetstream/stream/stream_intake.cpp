@@ -71,10 +71,8 @@ void stream_intake::give_back_waiting(const std::function<void(const published_m
   backlog_bytes_ = left_from_hold_ = 0;
 }
 
-std::size_t stream_intake::refuse_waiting(const api_error& why, bool has_successor,
-                                          held_answers& out) {
-  std::list<waiting_message> all = std::exchange(backlog_, {});
-  if (has_successor) all.remove_if([](const waiting_message& m) { return m.senders != nullptr; });
+std::size_t stream_intake::refuse_waiting(const api_error& why, held_answers& out) {
+  const std::list<waiting_message> all = std::exchange(backlog_, {});
   backlog_bytes_ = left_from_hold_ = 0;
   for (const waiting_message& m : all)
     refuse(m.view(), why, out);

@@ -61,9 +61,8 @@ public:
   fast_batches& fast() { return fast_; }
   /// Hands out the messages that wait for a read, unanswered. Senders repeat the stamped ones.
   void give_back_waiting(const std::function<void(const published_message&)>& take);
-  /// Refuses those messages, and returns their number. It drops the stamped ones instead if their
-  /// senders can repeat them to a successor.
-  std::size_t refuse_waiting(const api_error& why, bool has_successor, held_answers& out);
+  /// Refuses those messages, and returns their number.
+  std::size_t refuse_waiting(const api_error& why, held_answers& out);
 
   /// When advance() has something to do; `never` if it has not. Any change may move it. Cheap.
   std::int64_t next_due() const;

@@ -19,9 +19,10 @@
 namespace troupe::jetstream {
 
 struct file_outcome;
+struct resume_stream;
 struct snapshot_head;
 struct snapshot_piece;
-struct stream_legacy;
+struct unfiled_state;
 struct usage_meter;
 
 struct open_stream {};
@@ -44,9 +45,8 @@ struct report_stream {
 };
 struct finish_stream {
   bool deleted = false; // its consumers and sources end for good
-  /// The stream fills it: another actor follows at once, with or without a group.
-  std::shared_ptr<stream_legacy> legacy{};
 };
+struct suspend_stream {};
 
 enum class snapshot_id : std::uint64_t {};
 struct begin_snapshot {
@@ -83,6 +83,8 @@ struct order_done {};
 
 using file_outcome_ptr = std::shared_ptr<file_outcome>;
 using change_stream_ptr = std::shared_ptr<const change_stream>;
+using resume_stream_ptr = std::shared_ptr<resume_stream>;
+using unfiled_state_ptr = std::shared_ptr<const unfiled_state>;
 using snapshot_head_ptr = std::shared_ptr<snapshot_head>;
 using snapshot_piece_ptr = std::shared_ptr<snapshot_piece>;
 using stream_info_ptr = std::shared_ptr<const stream_info>;
@@ -102,6 +104,10 @@ using stream_handle = caf::typed_actor<
     // Another thread has finished work of this stream.
     caf::reacts_to<file_outcome_ptr>, caf::reacts_to<job_done>, caf::reacts_to<job_failed>,
     caf::reacts_to<raft::log_result>, caf::reacts_to<take_turn>, caf::reacts_to<clock_changed>,
+    // The stream writes what it has, and gives up its role and its files. Its clients wait.
+    caf::replies_to<suspend_stream>::with<unfiled_state_ptr>,
+    // It takes new files and the role that goes with them, and answers as to `open_stream`.
+    caf::replies_to<resume_stream_ptr>::with<stream_info_ptr>,
     // The stream takes no more messages, writes what it has, answers and ends.
     caf::replies_to<finish_stream>::with<order_done>>;
 
@@ -124,5 +130,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::raft::log_result)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::file_outcome_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::order_done)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::finish_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::suspend_stream)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::resume_stream_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::unfiled_state_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_info_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::stream_snapshot_ptr)

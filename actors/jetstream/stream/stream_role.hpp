@@ -1,5 +1,6 @@
 // The part of a stream's actor that decides when it serves and when a unit may be written:
-// `single_role` with one replica, `stream_replica` with more. The actor owns the files.
+// `single_role` with one replica, `stream_replica` with more. The actor owns the files,
+// and swaps the role when the stream gains or loses its group.
 //
 // A turn is `begin_turn`, `write` if it `may_write`, and `end_turn`. Thread: the stream's reactor.
 #pragma once
@@ -9,6 +10,7 @@
 #include <optional>
 
 #include "actors/jetstream/commit/commit_core.hpp"
+#include "actors/jetstream/stream/stream_files.hpp"
 #include "actors/jetstream/stream/stream_report.hpp"
 #include "actors/jetstream/stream/stream_service.hpp"
 #include "storage/replica/mending.hpp"
@@ -100,8 +102,8 @@ public:
   virtual bool has_finished() const { return true; }
   /// The files can be written to the end.
   virtual bool may_flush() const { return true; }
-  /// Returns the commands that the files may lack, and that no log keeps. Some may be uncommitted.
-  virtual std::vector<raft::log_entry> unlogged_commands() const { return {}; }
+  /// Returns what the files lack once they are closed.
+  virtual unfiled_state unfiled() const = 0;
 
   // Reports.
 

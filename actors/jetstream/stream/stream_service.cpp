@@ -12,6 +12,9 @@
 namespace troupe::jetstream {
 namespace {
 
+/// An ack or a pull is lost if its server has not heard of the consumers' new group by then.
+constexpr std::chrono::seconds announce_consumer_queue_for{1};
+
 std::set<std::string> direct_get_filters(const std::string& stream) {
   return {"$JS.API.DIRECT.GET." + stream, "$JS.API.DIRECT.GET." + stream + ".>"};
 }
@@ -28,8 +31,8 @@ stream_service::stream_service(const service_parts& parts)
       inlet_(
           setup_, bus_, turns_,
           [this](const routing::message& m) {
-            if (divert_) [[unlikely]]
-              return divert_(m);
+            if (is_diverted_) [[unlikely]]
+              return is_pausing() ? pause_->take_publish(m, bus_.shard().stamp()) : divert_(m);
             contain([&] { take_message(m, bus_.shard().stamp()); });
           },
           [this](const routing::message& m) { trace(m); }),
@@ -56,13 +59,12 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   core_ = &core;
   commits_ = &commits;
   inlet_.load(commits, setup_.group ? log : nullptr, stored.metadata, divert_ != nullptr);
-  sealed_ = core.store().totals().last;
+  const stream_seq last = core.store().totals().last;
+  if (std::exchange(sealed_, last) == last && pause_) intake_->fast().outlast_store();
   if (!intake_) intake_.emplace(core, setup_.facts, setup_.account->name());
-  intake_->atomic().resume(std::exchange(setup_.inherited_batches, {}), read_time());
-  if (const auto carried = std::exchange(setup_.inherited_publishers, nullptr);
-      carried && carried->last == sealed_)
-    for (const open_fast_batch& one : carried->batches)
-      resume(one);
+  supervisor_.follow_role();
+  if (bus_.present_consumer_queue() != bus_.consumer_queue())
+    consumers_regroup_at_ = home().now() + announce_consumer_queue_for;
   consumers_.emplace(core, log, supervisor_.settings(), bus_, supervisor_);
   consumers_->set_time(read_time());
   if (setup_.group) consumers_->keep_activities(stored);
@@ -87,8 +89,6 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   if (is_whole && (is_owed || !consumers_->all().empty())) consumers_->sweep();
   setup_.manager->set_consumers(consumers_->public_count());
   announced_ = commits.committed();
-  for (const carried_pull& one : std::exchange(setup_.inherited_pulls, {}))
-    resume_pull(one.consumer, one.reply, one.rest);
   if (const tenant_factory& make = setup_.tools->make_tenant)
     tenant_ = make({setup_, core, commits, bus_, turns_});
 }
@@ -113,9 +113,11 @@ void stream_service::save_progress() {
 }
 
 void stream_service::open() {
+  is_open_ = true;
   subscribe();
   setup_.manager->attach(requests_);
   setup_.manager->set_consumers(consumers_->public_count());
+  if (pause_) resume_clients();
 }
 
 void stream_service::subscribe() {
@@ -151,18 +153,6 @@ std::vector<carried_pull> stream_service::list_pulls() {
   return all;
 }
 
-std::vector<carried_pull> stream_service::take_pulls() {
-  const std::int64_t now = core_->clock().steady(read_time());
-  std::vector<carried_pull> all;
-  for (const auto& [name, consumer] : consumers_->all()) {
-    const bool has_limits = consumer.config().max_batch > 0 || consumer.config().max_bytes > 0;
-    for (auto& [reply, rest] : consumer.pulls().export_requests(has_limits, now))
-      all.push_back({consumer.name(), std::move(reply), consumer.mark(), std::move(rest)});
-  }
-  consumers_->drop_requests();
-  return all;
-}
-
 void stream_service::resume_pull(std::string_view consumer, std::string_view reply,
                                  const pull_rest& rest) {
   if (consumer_core* core = consumers_->find(consumer))
@@ -171,7 +161,7 @@ void stream_service::resume_pull(std::string_view consumer, std::string_view rep
 }
 
 void stream_service::end_requests(bool is_deleted) {
-  if (!exported_) inlet_.set_subjects({});
+  inlet_.set_subjects({});
   if (consumers_)
     consumers_->end_requests(is_deleted ? pull_statuses::consumer_deleted
                                         : pull_statuses::server_shutdown);
@@ -179,25 +169,82 @@ void stream_service::end_requests(bool is_deleted) {
 }
 
 void stream_service::close() {
+  is_open_ = false;
   setup_.manager->detach();
-  requests_.give_back_all();
-  inlet_.close();
-  if (const auto out = std::exchange(exported_, nullptr); out && intake_)
-    *out = {inlet_.senders(), open_fast_batches(), core_->store().totals().last};
+  requests_.give_back_all(setup_.group || pause_);
+  if (pause_ && !pause_->has_begun()) {
+    pause_->begin(*intake_, supervisor_);
+    sealed_ = core_->store().totals().last;
+    is_diverted_ = true;
+    check_pause();
+  }
+  if (pause_) inlet_.pause();
+  else inlet_.close();
   for (bus_subscriptions* one : {&source_inboxes_, &leader_marker_})
     one->set({});
-  if (!setup_.group) direct_gets_.set({});
+  if (!setup_.group && !pause_) direct_gets_.set({});
+  if (!pause_) bus_.settle_consumer_queue();
+  consumers_regroup_at_ = nanos::max();
   close_tenant();
   supervisor_.stop_all();
   held_.release();
 }
 
 void stream_service::release() {
+  if (pause_ && consumers_) pause_->keep_pulls(list_pulls());
   sources_.reset();
   unload();
-  intake_.reset();
+  if (!pause_) intake_.reset();
   waiting_messages_ = 0;
   owes_sweep_ = false;
+}
+
+// A change of role.
+
+std::optional<std::vector<storage::stored_consumer>> stream_service::list_entries() {
+  if (!consumers_) return std::nullopt;
+  std::vector<storage::stored_consumer> all = consumers_->stored(true);
+  sources_->add_checkpoint_to(all);
+  if (keeper_) keeper_->add_marker_to(all);
+  return all;
+}
+
+void stream_service::resume_clients() {
+  pause_->resume_consumers([this](std::string_view name) { return find_consumer(name); });
+  pause_->replay_publishes(
+      [this](const routing::message& m, const publish_stamp& stamp) { take_diverted(m, stamp); });
+  forget_pause();
+}
+
+void stream_service::forget_pause() {
+  pause_.reset();
+  is_diverted_ = divert_ != nullptr;
+}
+
+void stream_service::end_pause() {
+  if (!is_pausing()) return;
+  if (consumers_) pause_->keep_pulls(list_pulls());
+  pause_->give_up();
+  forget_pause();
+  close();
+  takes_gets_.reset();
+  take_gets_as_follower(nullptr);
+  if (!consumers_) intake_.reset();
+}
+
+void stream_service::check_pause() {
+  if (!is_pausing()) return;
+  if (home().now() < pause_->ends_at()) return alarm_.not_after(pause_->ends_at());
+  log::warn("{} is still changing its replicas, and its clients stop waiting. Check the disk",
+            label_of(setup_));
+  end_pause();
+}
+
+void stream_service::settle_consumer_queue() {
+  if (home().now() < consumers_regroup_at_) return alarm_.not_after(consumers_regroup_at_);
+  consumers_regroup_at_ = nanos::max();
+  bus_.settle_consumer_queue();
+  supervisor_.for_each([](consumer_actor& one) { one.subscribe(); });
 }
 
 // Messages.
@@ -205,6 +252,7 @@ void stream_service::release() {
 std::int64_t stream_service::read_time() { return read_clock(core_->clock(), home()); }
 
 void stream_service::trace(const routing::message& m) {
+  if (is_pausing()) return m.trace->reached_stream(setup_.config.name, m.subject, false, {});
   const api_error why = failure();
   const publish_forecast what = life_.is_sound() ? intake_->forecast(published(m), read_time())
                                                  : publish_forecast{.error = why.description};
@@ -318,7 +366,7 @@ std::set<std::string> stream_service::consumer_filters() const {
 
 void stream_service::take_gets_as_follower(const stream_config* config) {
   const bool takes = config != nullptr && config->allow_direct;
-  if (std::exchange(takes_gets_, takes) == takes) return;
+  if (pause_ || std::exchange(takes_gets_, takes) == takes) return;
   direct_gets_.set(takes ? direct_get_filters(config->name) : std::set<std::string>{});
   if (!takes) requests_.pass_gets_on();
 }
@@ -346,6 +394,7 @@ bool stream_service::work() {
   advance_intake(now);
   seal_receipts();
   if (!divert_) alarm_.not_after(inlet_.advance());
+  if (consumers_regroup_at_ != nanos::max()) settle_consumer_queue();
   if (keeper_) keeper_->begin_turn();
   if (requests_.has_redrive()) host_.check_disk();
   // A small request may have a large answer, which a leader has to hold. After a hold, a request
@@ -474,8 +523,7 @@ api_error stream_service::failure() const {
 
 void stream_service::refuse_waiting(const api_error& why) {
   if (!intake_ || !intake_->has_backlog()) return;
-  if (const std::size_t count =
-          intake_->refuse_waiting(why, exported_ != nullptr, commits_->after_messages()))
+  if (const std::size_t count = intake_->refuse_waiting(why, commits_->after_messages()))
     log::warn("{} refuses {} messages that were waiting: {}", label_of(setup_), count,
               why.description);
   inlet_.seal();

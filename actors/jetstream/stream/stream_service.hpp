@@ -20,6 +20,7 @@
 #include "actors/jetstream/stream/held_publishers.hpp"
 #include "actors/jetstream/stream/lifecycle_core.hpp"
 #include "actors/jetstream/stream/publish_inlet.hpp"
+#include "actors/jetstream/stream/service_pause.hpp"
 #include "actors/jetstream/stream/stream_intake.hpp"
 #include "actors/jetstream/stream/stream_snapshots.hpp"
 
@@ -65,6 +66,23 @@ public:
   /// After `close`: forgets all that is not staged, open batches too.
   void release();
 
+  // A change of the stream's role.
+
+  /// If it is open, lets the clients wait from the next `close` to the next `open`. Subscriptions, pulls, batches
+  /// and senders stay meanwhile.
+  void pause() {
+    if (is_open_) pause_.emplace(setup_, bus_);
+  }
+  bool is_paused() const { return pause_.has_value(); }
+  /// Ends a pause that has begun, since no `open` is about to follow.
+  void end_pause();
+  /// Call it once the stream's pending calls are cancelled, with the reads that they awaited.
+  void unblock() { blocked_ = {}; }
+  /// Ends a pause that has lasted too long, and sets the alarm for that.
+  void check_pause();
+  /// Returns consumers and metadata as a log would have them, or nothing unless it is loaded.
+  std::optional<std::vector<storage::stored_consumer>> list_entries();
+
   /// nullptr unless it is loaded.
   consumer_set* consumers() { return consumers_ ? &*consumers_ : nullptr; }
   void change(const stream_config& config);
@@ -74,9 +92,7 @@ public:
   /// The consumers take no more acks or pulls until the next `load`.
   void stop_consumers() { supervisor_.stop_all(); }
   std::vector<carried_pull> list_pulls();
-  /// For the stream's next actor.
-  std::vector<carried_pull> take_pulls();
-  /// Lets a request wait that an earlier leader or actor has taken.
+  /// Lets a request wait that an earlier leader has taken.
   void resume_pull(std::string_view consumer, std::string_view reply, const pull_rest& rest);
   /// Returns the actor of a consumer that is being served, or nullptr.
   consumer_actor* find_consumer(std::string_view name) {
@@ -84,10 +100,6 @@ public:
   }
   /// Stages the positions of the sources and the tenant's changes, whether or not that is due.
   void save_progress();
-  void add_metadata_to(std::vector<storage::stored_consumer>& out) {
-    sources_->add_checkpoint_to(out);
-    if (keeper_) keeper_->add_marker_to(out);
-  }
 
   /// Throws what a message has thrown in the middle of a match.
   void check() const;
@@ -128,18 +140,16 @@ public:
   void resume(const open_fast_batch& one) { intake_->fast().resume(one, read_time()); }
   void resume(staged_batches all) { intake_->atomic().resume(std::move(all), read_time()); }
   /// Published messages go there instead; nullptr ends that.
-  void divert(bus_subscriptions::handler to) { divert_ = std::move(to); }
+  void divert(bus_subscriptions::handler to) {
+    divert_ = std::move(to);
+    is_diverted_ = divert_ || is_pausing();
+  }
   /// No publisher would be held back.
   bool has_room() const {
     return !life_.holds_publisher(backlog()) && !intake_->is_backlog_long()
            && !host_.holds_publishers() && !outruns_budget();
   }
   void take_diverted(const routing::message& m, const publish_stamp& stamp);
-  /// Another actor follows. `close` fills the result.
-  std::shared_ptr<carried_publishers> export_publishers() {
-    exported_ = std::make_shared<carried_publishers>();
-    return exported_;
-  }
   publish_inlet& inlet() { return inlet_; }
 
   // A replica takes direct gets in all roles, so `close` leaves them to these calls.
@@ -164,6 +174,10 @@ public:
 
 private:
   void subscribe();
+  bool is_pausing() const { return pause_ && pause_->has_begun(); }
+  void resume_clients();
+  void forget_pause();
+  void settle_consumer_queue();
   /// For calls in the middle of a match, where the stream cannot end.
   template <class F>
   void contain(F step);
@@ -206,8 +220,11 @@ private:
   std::uint64_t waiting_messages_ = 0; // staged and not committed
   held_publishers held_;
   stream_snapshots snapshots_{setup_};
-  std::shared_ptr<carried_publishers> exported_;
+  std::optional<service_pause> pause_;
+  nanos consumers_regroup_at_ = nanos::max(); // see `stream_bus::present_consumer_queue`
   bus_subscriptions::handler divert_;
+  bool is_open_ = false;
+  bool is_diverted_ = false; // to that handler or to the pause
   std::optional<bool> takes_gets_ = false; // as a follower; nothing: as a leader
   stream_seq announced_{};                 // the consumers may read up to here
   stream_seq sealed_{};                    // the last message as of `seal_receipts`

@@ -37,10 +37,14 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
   return lone;
 }
 
-result<spawned_stream> spawn_stream(reactor& home, stream_setup setup) {
+result<spawned_stream> spawn_stream(reactor& home, stream_setup setup, stream_handle suspended) {
   auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup),
                                  setup.group.has_value(), id_form_of(*setup.tools));
   if (!files) return files.error();
+  if (suspended)
+    return spawned_stream{std::move(suspended), nullptr,
+                          std::make_shared<resume_stream>(
+                              resume_stream{std::move(setup), std::move(*files)})};
   // Lazy: it is not resumed before its first message.
   auto handle =
       spawn_pinned<stream_actor, caf::lazy_init>(home, std::move(setup), std::move(*files));

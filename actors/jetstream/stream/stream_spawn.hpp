@@ -12,12 +12,9 @@
 
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
-#include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
-#include "actors/jetstream/stream/fast_batch_state.hpp"
 #include "actors/jetstream/stream/manager_link.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
-#include "actors/jetstream/stream/staged_batch.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/jetstream/stream/stream_tenant.hpp"
 #include "actors/jetstream/stream/subject_formats.hpp"
@@ -36,10 +33,8 @@ class work_lane;
 namespace troupe::jetstream {
 
 class commit_thread;
-class sender_table;
 class stream_observer;
 class stream_role;
-struct carried_ids;
 struct role_parts;
 
 /// Shared by all streams of the node.
@@ -73,24 +68,6 @@ struct group_setup {
   std::shared_ptr<stranded_board> standing = std::make_shared<stranded_board>();
 };
 
-/// Changes until the stream's actor has ended.
-struct carried_publishers {
-  std::shared_ptr<sender_table> senders;
-  std::vector<open_fast_batch> batches;
-  stream_seq last{}; // the batches count the messages up to here
-};
-
-/// The state of a stream that its files may lack.
-struct stream_legacy {
-  std::optional<std::vector<storage::stored_consumer>> consumers; // nothing: it did not serve
-  std::shared_ptr<carried_ids> ids; // filled when the stream's actor ends
-  staged_batches batches{};
-  std::vector<carried_pull> pulls{};
-  std::shared_ptr<carried_publishers> publishers{};
-  /// See `stream_role::unlogged_commands`. Filled when the stream's actor ends.
-  std::shared_ptr<std::vector<raft::log_entry>> commands{};
-};
-
 struct stream_setup {
   std::shared_ptr<const stream_tools> tools;
   routing::account_ptr account;
@@ -103,10 +80,6 @@ struct stream_setup {
   std::unique_ptr<stream_usage> usage;
   catalog_place place;
   std::optional<group_setup> group;
-  std::shared_ptr<carried_ids> inherited_ids; // of a `stream_legacy`
-  staged_batches inherited_batches{};         // the same
-  std::vector<carried_pull> inherited_pulls{};
-  std::shared_ptr<carried_publishers> inherited_publishers{};
   std::unique_ptr<stream_role> (*make_role)(const role_parts&) = nullptr;
   std::unique_ptr<stream_observer> (*make_observer)(stream_setup&) = nullptr;
   /// A restored or imported stream subscribes only after the catalog has adopted it, since stamps
@@ -124,12 +97,15 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config);
 
 struct spawned_stream {
-  stream_handle handle; // its first order has to be `open_stream`
+  stream_handle handle; // its first order has to be `open_stream`, or else `resumes`
   /// Instead of the message `open_stream`, while no thread drives the reactor.
-  std::function<void()> open_now;
+  std::function<void()> open_now{};
+  resume_stream_ptr resumes{};
 };
 
-/// Opens or begins the stream's files. Waits for the disk; any thread.
-result<spawned_stream> spawn_stream(reactor& home, stream_setup setup);
+/// Opens or begins the stream's files, for a new actor unless one is `suspended`. Waits for the
+/// disk; any thread.
+result<spawned_stream> spawn_stream(reactor& home, stream_setup setup,
+                                    stream_handle suspended = {});
 
 } // namespace troupe::jetstream

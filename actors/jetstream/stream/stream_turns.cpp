@@ -140,6 +140,10 @@ void stream_turns::after_pause(call then) {
 
 void stream_turns::stop() {
   stopped_ = true;
+  cancel_calls();
+}
+
+void stream_turns::cancel_calls() {
   pause_.cancel();
   after_publishing_.clear();
   after_pause_.clear();

@@ -70,6 +70,8 @@ public:
   [[nodiscard]] bool try_read_elsewhere(const storage::stream_store& store, stream_seq seq,
                                         call then);
   weak_handle<stream_handle> to_stream() const { return {stream_->address()}; }
+  /// Forgets all that was to be called later.
+  void cancel_calls();
   /// Nothing is called from now on.
   void stop();
 

@@ -67,6 +67,7 @@ public:
     account_ = std::move(account);
     set(bytes);
   }
+  const std::shared_ptr<usage_meter>& tier() const { return account_; }
   bool server_has_room() const { return !server().is_exceeded(); }
   bool account_has_room(std::int64_t more) const { return account_->of(kind_).has_room(more); }
   storage_meter& server() const { return server_->of(kind_); }
