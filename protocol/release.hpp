@@ -72,12 +72,14 @@ bool is_confined_consumer(const consumer_config& config);
 inline constexpr level_feature confined_assets{
     2, "a role's source, mirror, republish or deliver subject", is_confined_stream,
     is_confined_consumer};
+inline constexpr level_feature held_imports{
+    3, "publishes through a stream import wait for the next leader"};
 inline constexpr std::array built_features{
     reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,      copied_ids,
     kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,     pinned_options,
     held_publishes,    private_transfers, migrated_jobs,        addressed_redrive, lazy_syncs,
-    mqtt_records,      owned_consumers,   confined_assets};
-inline constexpr release_info built_release{own_version, 2, built_features};
+    mqtt_records,      owned_consumers,   confined_assets, held_imports};
+inline constexpr release_info built_release{own_version, 3, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.
 const release_info& own_release();

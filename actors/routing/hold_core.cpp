@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/decimal.hpp"
+#include "protocol/invariant.hpp"
 
 namespace troupe::routing {
 namespace {
@@ -54,6 +55,7 @@ publish_stamp hold_core::add(const message& m, bool is_shared, nanos now) {
 }
 
 void hold_core::retract(const publish_stamp& stamp) {
+  invariant(!held_.empty() && stamp.number + 1 == next() && previous_ == stamp.number);
   std::vector<char> block = std::move(held_.back().block);
   block.erase(block.end() - std::ssize(held_.back().text), block.end());
   held_.pop_back();
@@ -63,6 +65,7 @@ void hold_core::retract(const publish_stamp& stamp) {
 }
 
 void hold_core::pop() {
+  invariant(!held_.empty());
   bytes_ -= sizeof(held) + held_.front().block.capacity();
   held_.pop_front();
   ++floor_;
@@ -127,6 +130,7 @@ void hold_core::on_status(const leader_status& status, nanos now) {
 
 void hold_core::repeat_for(const leader_status& status) {
   previous_ = std::max(status.accepted, floor_ - 1);
+  invariant(previous_ < next());
   first_valid_probe_ = next() + ++repeats_;
   const bool is_vain = status.leadership == last_lacking_.leadership
                        && status.accepted == last_lacking_.accepted && status.accepted < floor_;

@@ -2,6 +2,8 @@
 // probes for the leader, repeats those that it lacks, and gives up.
 //
 // Each message ends once, by a receipt or a failure, in the order of the numbers.
+// Invariants: the held messages have the consecutive numbers from `floor_` to `next() - 1`, and
+// `previous_` is below `next()`. No receipt can break them.
 // Pure; times are those of the steady clock.
 #pragma once
 

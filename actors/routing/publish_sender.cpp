@@ -47,8 +47,17 @@ bool is_object_chunk(std::string_view subject) {
   return subject.starts_with("$O.") && subject.substr(subject.find('.', 3) + 1).starts_with("C.");
 }
 
-bool may_be_stamped(const message& m) {
-  return (m.trace == nullptr || !m.trace->only()) && !mqtt::is_channel_subject(m.subject);
+/// A stream import refuses a request to a service, and could not tell that from a repeat.
+bool may_be_stamped(const message& m, std::string_view group) {
+  return (m.trace == nullptr || !m.trace->only()) && !mqtt::is_channel_subject(m.subject)
+         && !(m.by_service && is_import_group(group));
+}
+
+/// Returns whether the stream of another group may answer a message for this one.
+bool has_other_answer(std::string_view group, std::span<const queue_match> groups) {
+  return !is_import_group(group) && std::ranges::any_of(groups, [group](const queue_match& other) {
+    return other.name != group && is_publish_group(other.name) && !is_import_group(other.name);
+  });
 }
 
 /// The reply subject of a consumer's delivery takes acks, and no errors.
@@ -101,7 +110,7 @@ publish_sender::stream& publish_sender::stream_of(std::string_view group) {
 
 publish_sender::admission publish_sender::admit(std::string_view group, const message& m,
                                                 std::span<const queue_match> groups) {
-  if (!may_be_stamped(m)) return {};
+  if (!may_be_stamped(m, group)) return {};
   stream& to = stream_of(group);
   if (&to == answering_) return {true};
   if (!broken_objects_.empty() && m.subject.starts_with("$O.")
@@ -136,8 +145,7 @@ publish_sender::admission publish_sender::admit(std::string_view group, const me
     to.paused.push_back(m.producer);
     shard_.exchange_->pace(m.producer, {pace_order::hold});
   }
-  const bool is_shared =
-      groups.size() > 1 && std::ranges::count_if(groups, is_publish_group, &queue_match::name) > 1;
+  const bool is_shared = groups.size() > 1 && has_other_answer(group, groups);
   ++admitted_;
   set_waiting(true);
   const publish_stamp stamp = to.core.add(m, is_shared, now());

@@ -2,9 +2,6 @@
 
 #include <utility>
 
-#include "actors/routing/message_trace.hpp"
-#include "protocol/mqtt/store_subjects.hpp"
-
 namespace troupe {
 
 class shadow_subscriptions::shadow final : private routing::subscriber {
@@ -30,23 +27,12 @@ private:
   routing::shard_actor& shard() { return exporter_->shard(session_.reactor); }
 
   bool deliver(routing::subscription& own, const routing::message& m) override {
-    if (m.by_service || mqtt::is_channel_subject(m.subject)) return false;
     if (primary_.max != 0 && primary_.delivered >= primary_.max) return false;
-    const auto subject = import_.subject_here(m.subject);
-    if (!subject) return false;
-    routing::message here = m;
-    here.subject = *subject;
-    here.by_import = true;
-    std::string filter_there;
-    if (m.trace) [[unlikely]] {
-      m.trace->stream_exported(session_.shard->account().name, *subject);
-      if (!import_.allow_trace && m.trace->only()) return false;
-      if (!import_.allow_trace) here.trace = nullptr;
-      shard().core().subject_of(own, filter_there);
-      here.traced_filter = &filter_there;
-    }
-    if (!session_.subscriber->deliver(primary_, here)) return false;
-    ++own.delivered;
+    const auto to_session = [this](const routing::message& here) {
+      return session_.subscriber->deliver(primary_, here);
+    };
+    if (!deliver_imported({import_, shard(), own, session_.shard->account().name}, m, to_session))
+      return false;
     if (primary_.max != 0 && primary_.delivered >= primary_.max)
       session_.shard->expire_later(primary_);
     return true;

@@ -6,12 +6,15 @@
 
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "actors/routing/account.hpp"
 #include "actors/routing/message.hpp"
+#include "actors/routing/message_trace.hpp"
+#include "protocol/mqtt/store_subjects.hpp"
 
 namespace troupe {
 
@@ -21,6 +24,37 @@ struct shadowed_session {
   routing::shard_actor* shard = nullptr;  // of its account
   reactor_index reactor = 0;
 };
+
+/// A subscription in an exporting account, on behalf of an importing one.
+struct import_passage {
+  const routing::stream_import& import;
+  routing::shard_actor& exporter;
+  routing::subscription& own;
+  const std::string& importer;
+};
+
+/// Calls `deliver` with the message as the importer sees it, and returns its result. Returns false
+/// if the import does not pass the message.
+template <class F>
+bool deliver_imported(const import_passage& way, const routing::message& m, F deliver) {
+  if (m.by_service || mqtt::is_channel_subject(m.subject)) return false;
+  const auto subject = way.import.subject_here(m.subject);
+  if (!subject) return false;
+  routing::message here = m;
+  here.subject = *subject;
+  here.by_import = true;
+  std::string filter_there;
+  if (m.trace) [[unlikely]] {
+    m.trace->stream_exported(way.importer, *subject);
+    if (!way.import.allow_trace && m.trace->only()) return false;
+    if (!way.import.allow_trace) here.trace = nullptr;
+    way.exporter.core().subject_of(way.own, filter_there);
+    here.traced_filter = &filter_there;
+  }
+  if (!deliver(here)) return false;
+  ++way.own.delivered;
+  return true;
+}
 
 class shadow_subscriptions {
 public:

@@ -18,6 +18,9 @@ std::string with_stream_of(std::string_view prefix, std::string_view group) {
 std::string publish_group(std::uint64_t stream) {
   return std::string(publish_group_prefix) + std::to_string(stream);
 }
+std::string import_group(std::string_view group, std::uint64_t import) {
+  return std::string(group).append("-").append(std::to_string(import));
+}
 std::string publish_group_of(std::string_view group) {
   return with_stream_of(publish_group_prefix, group);
 }

@@ -23,6 +23,12 @@ constexpr bool is_publish_group(std::string_view queue) {
 constexpr bool is_end_group(std::string_view queue) { return queue.starts_with(end_group_prefix); }
 
 std::string publish_group(std::uint64_t stream);
+/// Returns the publish group in which a stream takes the messages of one stream import, in the
+/// exporting account. `group` is the stream's own.
+std::string import_group(std::string_view group, std::uint64_t import);
+constexpr bool is_import_group(std::string_view queue) {
+  return is_publish_group(queue) && queue.find('-') != std::string_view::npos;
+}
 /// Each takes a publish group or an end group.
 std::string publish_group_of(std::string_view group);
 std::string end_group_of(std::string_view group);

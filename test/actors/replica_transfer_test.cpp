@@ -120,7 +120,7 @@ struct transfer_pair {
                                     index > value(receiver.log_end()), listener));
     CHECK(follower.messages() == leader.messages());
     CHECK(follower.core->store().totals().last == leader.core->store().totals().last);
-    CHECK((follower.files->consumers() == leader.files->consumers()));
+    CHECK((follower.files->entries() == leader.files->entries()));
   }
 
   stream_copy leader, follower;

@@ -71,13 +71,13 @@ class Levels(MemberCase):
             self.await_obstacle(nodes[1], f'"n0" runs {own}, "n2" runs {own}')
             status, text = upgrade(nodes[1])
             self.assertEqual((status, f'"n2" runs {own}' in text), (1, True), text)
-            self.assertEqual([(m["release"], m["level"]) for m in shown(nodes[0])["members"]], [(own, 2), ("99.0.0", 3), (own, 2)])
+            self.assertEqual([(m["release"], m["level"]) for m in shown(nodes[0])["members"]], [(own, 3), ("99.0.0", 4), (own, 3)])
             self.assertEqual(code(self.at(nodes[1]).api("STREAM.CREATE.T", {"name": "T", **FEATURE})), 10052)
         install(self.cluster, NEXT, nodes[0], nodes[2])
         self.a = self.at(nodes[0])
         self.await_obstacle(nodes[0], None)
-        self.assertEqual((shown(nodes[0])["level"], shown(nodes[0])["upgrade"]), (2, {"level": 3, "enables": ["the metadata key `next`"]}))
-        self.assertIn(b"`troupe cluster upgrade` raises it to 3", run_binary("status", f"127.0.0.1:{nodes[0].server.monitor_port}").stdout)
+        self.assertEqual((shown(nodes[0])["level"], shown(nodes[0])["upgrade"]), (3, {"level": 4, "enables": ["the metadata key `next`"]}))
+        self.assertIn(b"`troupe cluster upgrade` raises it to 4", run_binary("status", f"127.0.0.1:{nodes[0].server.monitor_port}").stdout)
         refusal = self.a.insist("$JS.API.CONSUMER.CREATE.S.C", {"stream_name": "S", "config": FEATURE})
         self.assertIn("troupe cluster upgrade", refusal["error"]["description"])
 
@@ -88,22 +88,22 @@ class Levels(MemberCase):
             self.stream("T", **FEATURE)
             nodes[2].stop()
             refused = run_binary("-js", "-a", "127.0.0.1", "-p", "-1", "-sd", nodes[2].store)
-            self.assertEqual((refused.returncode, b"has protocol level 3" in refused.stderr), (1, True), refused.stderr)
+            self.assertEqual((refused.returncode, b"has protocol level 4" in refused.stderr), (1, True), refused.stderr)
             self.cluster.start(nodes[2])
-        self.assertEqual([(shown(node)["level"], shown(node).get("upgrade")) for node in nodes], [(3, None)] * 3)
+        self.assertEqual([(shown(node)["level"], shown(node).get("upgrade")) for node in nodes], [(4, None)] * 3)
 
     def test_a_cluster_begins_at_the_level_of_its_founders_and_an_older_server_stays_out(self):
         *founders, late = self.plan([CONFIG] * 3)
         for node in founders:
             node.binary, node.routes = str(NEXT), founders
         self.cluster.start(*founders)
-        self.assertEqual(shown(founders[0])["level"], 3)
+        self.assertEqual(shown(founders[0])["level"], 4)
         late.start()
-        wait_until(lambda: "has protocol level 3" in late.trouble(), "the reason in /healthz")
+        wait_until(lambda: "has protocol level 4" in late.trouble(), "the reason in /healthz")
         self.stream(replicas=2)
         self.assertEqual(len(shown(founders[0])["members"]), 2)
         install(self.cluster, NEXT, late)
-        self.assertEqual(shown(late)["level"], 3)
+        self.assertEqual(shown(late)["level"], 4)
 
 
 @needs_next
@@ -112,7 +112,7 @@ class Sessions(MqttClusterCase):
         nodes = self.plan([ON + block()] * 3)
         nodes[0].binary = nodes[1].binary = str(NEXT)
         self.cluster.start()
-        self.assertEqual(shown(nodes[0])["level"], 2)
+        self.assertEqual(shown(nodes[0])["level"], 3)
         self.with_store()
         self.absent(nodes[2], "away", "t")
         devices = [self.persistent(node, node.name, False) for node in nodes]

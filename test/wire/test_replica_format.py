@@ -9,6 +9,7 @@ from typing import Any
 
 from harness.client import pub
 from harness.jetstream import header
+from harness.jetstream_accounts import accounts
 from harness.jetstream_cluster import Node
 from harness.replica_case import ON, ReplicaCase
 from harness.server import is_troupe, server_binary, wait_until
@@ -16,6 +17,7 @@ from harness.stored import streams_of
 
 STORES = pathlib.Path(__file__).parent / "golden/stores"
 CONFIGS = [ON, ON, "jetstream { key: first-store-key }\n"]
+IMPORTS = ON + accounts(A=ON + "imports: [{stream: {account: E, subject: e.*}, prefix: s}]", E="exports: [{stream: e.*}]")
 
 
 @unittest.skipUnless(is_troupe(server_binary()), "the files of Troupe")
@@ -61,6 +63,15 @@ class Released(ReplicaCase):
         self.assertEqual([node.server.json("/statusz")["jetstream"]["releases"]["level"] for node in nodes], [2] * 3)
         self.assertNotIn("file of the catalog", self.cluster.log())
         self.stream("R")
+
+    def test_a_cluster_of_level_3(self) -> None:
+        """S has messages and senders of a stream import."""
+        self.login = {"user": "A", "pass": "p"}
+        nodes = self.plan([IMPORTS] * 3)
+        expected = self.unpack("level-3.tar.gz")
+        self.cluster.start()
+        self.compare(nodes, expected)
+        self.assertEqual([node.server.json("/statusz")["jetstream"]["releases"]["level"] for node in nodes], [3] * 3)
 
     def test_lazy_logs(self) -> None:
         """All three were killed before they had synced the last frames of S and JOBS."""

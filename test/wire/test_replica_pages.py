@@ -186,7 +186,7 @@ class ThreeNodes(PagesCase):
         browser.require()
         with browser.Browser() as page:
             page.open(f"http://127.0.0.1:{self.nodes[self.followers[0]].monitor_port}/ui")
-            page.shows("#nodes", "3 of 3 servers are up; the meta leader is", "Protocol level 2.")
+            page.shows("#nodes", "3 of 3 servers are up; the meta leader is", "Protocol level 3.")
             release = self.nodes[self.leader].json("/statusz")["version"]
             for name in self.nodes:
                 page.shows("#nodes tr", f"{name}\t", f"\t{release}\t")

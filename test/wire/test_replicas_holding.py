@@ -3,18 +3,20 @@
 import json
 import signal
 import threading
+from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.client import pub
-from harness.jetstream_accounts import code
+from harness.jetstream_accounts import accounts, code
 from harness.jetstream_cluster import Node
 from harness.member_case import CONFIG, MemberCase
 from harness.regions import ACCOUNTS, RegionCase
-from harness.replica_case import Caller, ReplicaCase
+from harness.replica_case import ON, Caller, ReplicaCase
 from harness.server import wait_until
 
 WINDOW = 10
+FILTERS = {"a": "e.*", "b": "e.>"}  # of the imports, by prefix
 
 
 class Steady(ReplicaCase):
@@ -52,6 +54,88 @@ class Steady(ReplicaCase):
             self.assertTrue(sorted(own, key=own.get) == sorted(own), "a publisher's messages were reordered")
         expected = list(range(before + 1, self.at(clients[0]).store("s.a")))
         self.assertTrue(sorted(seq for own in stored for seq in own.values()) == expected, "a message was lost or stored twice")
+
+
+class StreamImports(ReplicaCase):
+    """The stream of account A stores what is published in account E, under two prefixes."""
+
+    login = {"user": "A", "pass": "p"}
+
+    def accounts(self, prefixes: str = "ab") -> str:
+        imports = ", ".join(f"{{stream: {{account: E, subject: {FILTERS[one]}}}, prefix: s.{one}}}" for one in prefixes)
+        return ON + accounts(A=ON + f"imports: [{imports}]", E="exports: [{stream: e.>}]")
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.form(self.accounts())
+        self.sent = 0
+
+    def publish_during(self, stream_at: Node, *steps: Callable[[], object]) -> None:
+        """Publishes in the account E on another node, and requires each message once for each prefix, and in order."""
+        node, done = self.others(stream_at)[0], threading.Event()
+        exporter, reader = Caller(self, node.server, user="E", **{"pass": "p"}), self.at(node)
+        exporter.c.send("SUB answer 9\r\n")
+
+        def count() -> int:
+            return (reader.attempt("$JS.API.STREAM.INFO.S") or {}).get("state", {}).get("messages", 0)
+
+        def publish() -> None:
+            while not done.wait(0.002):
+                exporter.c.send(pub("e.x", str(self.sent), "answer"))
+                self.sent += 1
+
+        wait_until(lambda: exporter.c.send(pub("e.first", "")) and len({one.split(".")[1] for one in self.subjects(reader)}) == 2, "the interest")
+        with ThreadPoolExecutor(1) as pool:
+            running = pool.submit(publish)
+            try:
+                for step in (*steps, done.set):
+                    wait_until(lambda goal=2 * self.sent + 20: count() > goal, "imported messages")
+                    step()
+            finally:
+                done.set()
+            running.result()
+        wait_until(lambda: self.subjects(reader).get("s.a.e.x") == self.subjects(reader).get("s.b.e.x") == self.sent, "all messages")
+        numbers = [int(body) for body in reader.bodies().values() if body]
+        seen = Counter()
+        for number in numbers:
+            seen[number] += 1
+            self.assertLessEqual(seen[number], seen[number - 1] if number else 2, f"{number} has overtaken another message")
+        exporter.c.send("PING\r\n")
+        self.assertEqual(exporter.c.read_op().strip(), b"PONG", "an answer has reached the exporter")
+
+    def subjects(self, reader: Caller) -> dict[str, int]:
+        return (reader.attempt("$JS.API.STREAM.INFO.S", {"subjects_filter": ">"}) or {}).get("state", {}).get("subjects", {})
+
+    def finds_no_responders(self, exporter: Caller) -> bool:
+        exporter.c.send(pub("e.x", "", exporter.inbox + ".1")).send("PING\r\n")
+        return any(b"NATS/1.0 503" in op for op in list(iter(exporter.c.read_op, b"PONG\r\n")))
+
+    def test_an_election_loses_no_message(self) -> None:
+        leader = self.stream()
+        self.await_current()
+        self.publish_during(leader, lambda: self.lead(self.others(leader)[1]), lambda: self.lead(leader), leader.kill)
+
+    def test_a_scaling_loses_no_message(self) -> None:
+        holder = self.stream(replicas=1)
+
+        def scale(count: int) -> None:
+            self.at(holder).api("STREAM.UPDATE.S", {"name": "S", "subjects": ["s.>"], "num_replicas": count})
+            wait_until(lambda: "desired" not in self.group(), "the end of the scaling")
+
+        self.publish_during(holder, lambda: scale(3), lambda: scale(1))
+
+    def test_the_end_of_an_import_or_of_the_stream_leaves_no_interest(self) -> None:
+        leader = self.stream()
+        self.publish_during(leader)
+        exporter = Caller(self, self.others(leader)[0].server, user="E", **{"pass": "p"})
+        for prefixes in "", "a":
+            for node in self.cluster.nodes:
+                node.reload(self.accounts(prefixes))
+            if prefixes:
+                wait_until(lambda: exporter.c.send(pub("e.again", "")) and "s.a.e.again" in self.subjects(self.at(leader)), "the new import")
+                self.at(leader).api("STREAM.DELETE.S")
+            # A standby would keep the interest for 4 s.
+            wait_until(lambda: self.finds_no_responders(exporter), "the end of the interest", 3)
 
 
 class OneCluster(Steady, MemberCase):

@@ -215,7 +215,7 @@ class Rescue(ServersCase):
         for wrong in (["rescue", "*"], ["rescue", ""], ["rescue", "--all", "S"], ["found", "--all"], ["rescue", "--all=1"]):
             self.assertEqual(self.command(*wrong)[0], 2, wrong)
         self.assertIn("too long", self.command("rescue", "S" * 5000)[1])
-        self.assertRegex(self.command("raise-level")[1], "(?s)has protocol level 2.*protocol level 1 cannot join")
+        self.assertRegex(self.command("raise-level")[1], "(?s)has protocol level 3.*protocol level 2 cannot join")
         self.kill(*nodes[1:])
         self.assertEqual(self.a.api("STREAM.NAMES")["error"]["description"], "JetStream system temporarily unavailable (down: n1, n2)")
         status, text = self.command("rescue", "--all")

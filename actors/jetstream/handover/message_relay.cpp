@@ -38,6 +38,10 @@ message_relay::message_relay(const replica_parts& stream, raft::group_member& me
       probes_(s_.bus, [](const routing::message&) {}),
       consumers_(
           s_.bus, [this](const routing::message& m) { take(m, true); }, s_.bus.consumer_queue()),
+      feeds_(s_.bus,
+             [this](const routing::message& m, const publish_stamp& stamp) {
+               if (stamp.number == 0) take(m, false); // a sender repeats the others
+             }),
       held_(*s_.setup.tools->hubs.at(s_.bus.reactor())) {}
 
 message_relay::~message_relay() {
@@ -50,6 +54,7 @@ void message_relay::unsubscribe() {
   subjects_.set({});
   probes_.set({});
   consumers_.set({});
+  feeds_.close();
   has_senders_ = false;
 }
 
@@ -69,7 +74,11 @@ void message_relay::begin(const std::function<void()>& close_service) {
   // A probe must not find the successor while the messages still come here.
   if (s_.service.inlet().invites_stamps() && !subjects.empty())
     probes_.set_private({publish_probe_subject(group)});
-  subjects_.set({subjects.begin(), subjects.end()});
+  const std::set<std::string> filters(subjects.begin(), subjects.end());
+  const bool has_feeds = s_.service.inlet().has_feeds();
+  if (has_feeds) feeds_.set(group, filters, import_feeds::mode::taking);
+  subjects_.set_imports(!has_feeds);
+  subjects_.set(filters);
   consumers_.set(of_consumers);
   close_service();
   seen_successor_ = {};

@@ -60,6 +60,7 @@ private:
   const raft::raft_port& port_;
   relay_core core_;
   bus_subscriptions subjects_, probes_, consumers_;
+  import_feeds feeds_;
   held_publishers held_;
   raft::node_id seen_successor_{};
   std::optional<raft::term_number> passed_batches_in_;

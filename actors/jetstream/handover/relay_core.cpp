@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/invariant.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -100,6 +102,7 @@ void relay_core::remove_stamps(const std::function<bool(const relayed_message&)>
 }
 
 std::optional<relay_note> relay_core::take_note() {
+  invariant(owes_last_ || !is_catching_);
   if (!owes_last_ || (is_catching_ && count() == 0)) return std::nullopt;
   relay_note note{term_, ++sent_, false, {}};
   for (const std::size_t before = bytes_; before - bytes_ < relay_note_bytes;) {
@@ -160,6 +163,7 @@ std::optional<relayed_message> relay_core::take_message() {
   relayed_message next = std::move(from.front());
   from.pop_front();
   bytes_ -= relayed_bytes(next);
+  invariant((bytes_ == 0) == (count() == 0));
   return next;
 }
 

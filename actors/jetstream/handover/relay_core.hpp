@@ -4,6 +4,8 @@
 // subscribed and none has come for a moment, it unsubscribes and sends a last note. The successor
 // holds the publishes that reach it directly until then, which keeps each publisher's order.
 //
+// Invariants: it catches only while it owes the last note, and `bytes` is 0 without messages.
+//
 // Pure; times are those of the steady clock.
 #pragma once
 

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstring>
+#include <functional>
 #include <utility>
 
 #include "actors/reactor/machine_port.hpp"
@@ -28,10 +29,13 @@ void add_receipt(commit_log& commits, const due_receipt& due) {
 
 publish_inlet::publish_inlet(stream_setup& setup, stream_bus& bus, stream_turns& turns,
                              const bus_subscriptions::handler& on_message,
-                             bus_subscriptions::handler on_traced)
+                             import_feeds::handler on_imported,
+ const bus_subscriptions::handler& on_traced)
     : setup_(setup), bus_(bus), turns_(turns), subjects_(bus, on_message, bus.queue()),
-      probes_(bus, on_message), ignored_(bus, [](const routing::message&) {}) {
-  subjects_.trace_by(std::move(on_traced));
+      probes_(bus, on_message), ignored_(bus, [](const routing::message&) {}),
+      on_imported_(std::move(on_imported)),
+      feeds_(bus, std::bind_front(&publish_inlet::take_imported, this), on_traced) {
+  subjects_.trace_by(on_traced);
 }
 
 // Start and end.
@@ -45,6 +49,16 @@ void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
   // A stream without a group stays open while it replaces its store.
   if (std::exchange(commits_, &commits) != nullptr || setup_.place.id == 0) return;
   subjects_.regroup(queue(), bus_.queue());
+  load_table(commits, log, stored, follows_relay);
+  // A relay and its successor have to take imported messages in the same groups.
+  has_feeds_ = table_
+               && (has_feeds_ || (is_due_for_feeds() && !follows_relay)
+                   || import_feeds::are_in_use(bus_, group_));
+  std::erase_if(routes_, [this](const auto& one) { return !table_ || !table_->knows(one.first); });
+}
+
+void publish_inlet::load_table(commit_log& commits, storage::consumer_log* log,
+                               const storage::stream_metadata& stored, bool follows_relay) {
   const std::shared_ptr<sender_table> earlier = std::exchange(table_, nullptr);
   const bool was_paused = std::exchange(is_paused_, false);
   if (!was_paused) filters_.clear();
@@ -77,7 +91,9 @@ void publish_inlet::begin_stamps(std::shared_ptr<sender_table> table, bool is_lo
 }
 
 nanos publish_inlet::advance() {
-  if (table_ || commits_ == nullptr || !is_due_for_stamps()) return nanos::max();
+  if (commits_ == nullptr) return nanos::max();
+  if (table_) return is_due_for_feeds() ? advance_feeds() : nanos::max();
+  if (!is_due_for_stamps()) return nanos::max();
   if (stamps_at_ == nanos::max()) {
     stamps_at_ = now() + announce_group_for;
     group_ = publish_group(setup_.place.id);
@@ -89,7 +105,20 @@ nanos publish_inlet::advance() {
   stamps_at_ = nanos::max();
   begin_stamps(std::make_shared<sender_table>(true, now()), false);
   subscribe(filters_);
-  return stamps_at_;
+  return now(); // for the feeds
+}
+
+nanos publish_inlet::advance_feeds() {
+  if (feeds_at_ == nanos::max()) {
+    feeds_at_ = now() + announce_group_for;
+    subscribe(filters_);
+  }
+  if (now() < feeds_at_ && !feeds_.empty()) return feeds_at_;
+  feeds_at_ = nanos::max();
+  has_feeds_ = true;
+  subscribe(filters_);
+  turns_.soon(); // a handover may have waited
+  return nanos::max();
 }
 
 void publish_inlet::subscribe(const std::set<std::string>& filters) {
@@ -98,6 +127,12 @@ void publish_inlet::subscribe(const std::set<std::string>& filters) {
     const std::string probe = publish_probe_subject(group_);
     probes_.set_private({probe, setup_.config.no_ack ? no_ack_subject(probe) : probe});
   }
+  const bool takes_feeds = has_feeds(); // they invite stamps, so they wait for the table too
+  if (filters.empty()) feeds_.close();
+  else if (takes_feeds) feeds_.set(group_, filters, import_feeds::mode::taking);
+  else if (has_feeds_ || feeds_at_ != nanos::max())
+    feeds_.set(group_, filters, import_feeds::mode::announcing);
+  subjects_.set_imports(!takes_feeds);
   subjects_.set(filters);
   if (filters.empty()) probes_.set({});
   if (stamps_at_ != nanos::max()) ignored_.set_without_imports(filters);
@@ -109,26 +144,14 @@ void publish_inlet::set_subjects(const std::vector<std::string>& subjects) {
   if (is_adopted) {
     group_ = publish_group(setup_.place.id);
     begin_stamps(std::make_shared<sender_table>(true, now()), false);
+    has_feeds_ = is_due_for_feeds();
   }
+  if (subjects.empty() && has_feeds_ && !filters_.empty()) feeds_.end(group_, filters_);
   std::set<std::string> ended = std::exchange(filters_, {subjects.begin(), subjects.end()});
   subscribe(filters_);
   if (is_adopted) bus_.shard().send_interest(); // ahead of the restore's answer
   std::erase_if(ended, [this](const std::string& one) { return filters_.contains(one); });
-  if (table_ || stamps_at_ != nanos::max()) announce_end(ended, filters_.empty());
-}
-
-void publish_inlet::announce_end(const std::set<std::string>& filters, bool is_last) {
-  if (filters.empty()) return;
-  const std::string group = end_group_of(group_);
-  const auto ignore = [](const routing::message&) {};
-  bus_subscriptions subjects(bus_, ignore, group), probes(bus_, ignore, group);
-  bus_.shard().send_interest();
-  subjects.set_without_imports(filters);
-  if (is_last) probes.set_private({publish_probe_subject(group_)});
-  bus_.shard().send_interest();
-  subjects.set({});
-  probes.set({});
-  bus_.shard().send_interest();
+  if (table_ || stamps_at_ != nanos::max()) announce_group_end(bus_.shard(), group_, ended, filters_.empty());
 }
 
 void publish_inlet::close() {
@@ -145,22 +168,37 @@ void publish_inlet::pause() {
   if (commits_ != nullptr && table_) table_->drop_unfinished();
   commits_ = nullptr;
   log_.reset();
-  stamps_at_ = nanos::max();
+  stamps_at_ = feeds_at_ = nanos::max();
 }
 
 // Messages.
 
+void publish_inlet::take_imported(const routing::message& m, const publish_stamp& stamp) {
+  on_imported_(m, stamp);
+  if (stamp.number == 0 || routes_.contains(stamp.sender)) return;
+  if (table_->knows(stamp.sender) || asked_.contains(stamp.sender))
+    routes_.emplace(stamp.sender, feeds_.route());
+}
+
+void publish_inlet::forget_route(std::uint64_t sender) {
+  if (!routes_.empty() && !table_->knows(sender)) routes_.erase(sender);
+}
+
 void publish_inlet::seal(bool records) {
   if (!table_ || commits_ == nullptr) return;
-  for (const std::uint64_t sender : table_->take_evicted())
+  for (const std::uint64_t sender : table_->take_evicted()) {
     if (log_) log_->forget(sender);
+    forget_route(sender);
+  }
   for (const std::uint64_t sender : table_->take_changed()) {
     add_receipt(*commits_, {sender, table_->seal(sender)});
     if (log_ && records) log_->save(*table_, sender, now());
   }
   if (asked_.empty()) return;
-  for (const auto& [sender, probe] : std::exchange(asked_, {}))
+  for (const auto& [sender, probe] : std::exchange(asked_, {})) {
     send(sender, table_->answer_probe(probe, leadership_, now()));
+    forget_route(sender);
+  }
   seal(); // a sender on this reactor has published its answers, perhaps to this stream
 }
 
@@ -177,6 +215,17 @@ void publish_inlet::send_receipt(std::string_view body, std::string_view refusal
 }
 
 void publish_inlet::send(std::uint64_t sender, std::vector<publish_receipt> receipts) {
+  if (const auto at = routes_.find(sender); at != routes_.end()) {
+    const import_route route = at->second;
+    const routing::account_ptr exporter = route.exporter.lock();
+    for (publish_receipt& one : receipts) {
+      one.group = route.group;
+      if (exporter)
+        bus_.send_private(receipt_subject(route.sender), encode_fields(one, held_publishes.since),
+                          exporter.get());
+    }
+    return;
+  }
   for (publish_receipt& one : receipts) {
     one.group = group_;
     one.ack_start = ack_start_;
@@ -193,7 +242,8 @@ bool publish_inlet::take_over(const publish_stamp& stamp) {
 }
 
 void publish_inlet::announce_move() {
-  announce_end(filters_, true);
+  announce_group_end(bus_.shard(), group_, filters_, true);
+  if (has_feeds_) feeds_.end(group_, filters_);
   for (const std::uint64_t sender : table_->senders()) {
     std::vector<publish_receipt> last = table_->release(sender, table_->seal(sender), {});
     last.back().has_moved = true;

@@ -4,6 +4,8 @@
 //   plain -> announcing   the stream is in a catalog of level 2; it joins its publish group too
 //         -> stamped      it takes the messages of that group instead
 //
+// At level 3 its stream imports go through the same steps, and become `import_feeds`.
+//
 // Part of `stream_service`.
 #pragma once
 
@@ -16,6 +18,7 @@
 #include <vector>
 
 #include "actors/jetstream/commit/commit_log.hpp"
+#include "actors/jetstream/stream/import_feeds.hpp"
 #include "actors/jetstream/stream/sender_log.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
@@ -24,9 +27,11 @@ namespace troupe::jetstream {
 
 class publish_inlet {
 public:
-  /// `on_message` also gets the probes, so that they keep their place.
+  /// `on_message` also gets the probes, so that they keep their place. `on_imported` gets those
+  /// and the messages of the feeds.
   publish_inlet(stream_setup& setup, stream_bus& bus, stream_turns& turns,
-                const bus_subscriptions::handler& on_message, bus_subscriptions::handler on_traced);
+                const bus_subscriptions::handler& on_message, import_feeds::handler on_imported,
+ const bus_subscriptions::handler& on_traced);
 
   /// `log`: nullptr without a group. `follows_relay`: the last leader may still subscribe.
   void load(commit_log& commits, storage::consumer_log* log,
@@ -61,8 +66,12 @@ public:
 
   /// Returns whether the inlet subscribes to the probe's subject, which makes senders stamp.
   bool invites_stamps() const { return table_ && invites_stamps_; }
-  /// Returns whether the inlet will invite stamps within a second, or after its next commit.
-  bool is_about_to_stamp() const { return table_ ? !invites_stamps_ : is_due_for_stamps(); }
+  /// Returns whether the inlet will invite further stamps within a second, or after its next commit.
+  bool is_about_to_stamp() const {
+    return table_ ? !invites_stamps_ || is_due_for_feeds() : is_due_for_stamps();
+  }
+  /// Returns whether it takes imported messages from feeds.
+  bool has_feeds() const { return has_feeds_ && invites_stamps(); }
   /// nullptr unless it takes stamps.
   const std::shared_ptr<sender_table>& senders() const { return table_; }
   /// The group of its subscriptions.
@@ -77,9 +86,16 @@ public:
 
 private:
   bool is_due_for_stamps() const;
+  bool is_due_for_feeds() const {
+    return !has_feeds_ && setup_.tools->cluster->level.get() >= held_imports.since;
+  }
+  void load_table(commit_log& commits, storage::consumer_log* log,
+                  const storage::stream_metadata& stored, bool follows_relay);
+  nanos advance_feeds();
+  void take_imported(const routing::message& m, const publish_stamp& stamp);
+  void forget_route(std::uint64_t sender);
   void begin_stamps(std::shared_ptr<sender_table> table, bool is_logged);
   void subscribe(const std::set<std::string>& filters);
-  void announce_end(const std::set<std::string>& filters, bool is_last);
   void send(std::uint64_t sender, std::vector<publish_receipt> receipts);
   nanos now() const { return turns_.home().now(); }
 
@@ -87,6 +103,11 @@ private:
   stream_bus& bus_;
   stream_turns& turns_;
   bus_subscriptions subjects_, probes_, ignored_;
+  import_feeds::handler on_imported_;
+  import_feeds feeds_;
+  std::map<std::uint64_t, import_route> routes_; // of the senders of feeds
+  bool has_feeds_ = false;
+  nanos feeds_at_ = nanos::max(); // while it announces them
   std::set<std::string> filters_; // they outlast `close`
   std::string group_, ack_start_;
   commit_log* commits_ = nullptr; // while it is open

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "protocol/invariant.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -106,6 +108,7 @@ void sender_table::add_answer(const publish_stamp& stamp, std::string_view heade
 
 void sender_table::finish(const publish_stamp& stamp) {
   sender_state& state = *find(stamp.sender);
+  invariant(state.taken < stamp.number && stamp.number <= state.accepted);
   if (state.taken == state.sealed) changed_.push_back(stamp.sender);
   state.taken = stamp.number;
 }
@@ -127,6 +130,7 @@ std::vector<std::uint64_t> sender_table::senders() const {
 
 std::uint64_t sender_table::seal(std::uint64_t sender) {
   sender_state& state = *find(sender);
+  invariant(state.released <= state.sealed && state.sealed <= state.taken);
   state.sealed = state.taken;
   return state.sealed;
 }
@@ -135,6 +139,7 @@ std::vector<publish_receipt> sender_table::release(std::uint64_t sender, std::ui
                                                    std::string_view refusal) {
   sender_state* state = find(sender);
   if (state == nullptr || through < state->released) return {};
+  invariant(through <= state->sealed);
   const std::uint64_t from = std::exchange(state->released, through) + 1;
   if (refusal.empty()) return state->receipts(from);
   // The later messages are lost with this write.

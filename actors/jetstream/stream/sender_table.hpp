@@ -3,6 +3,8 @@
 //
 //   accepted -> taken: checked and staged -> released: committed, and in a receipt
 //
+// Invariant for each sender: released <= sealed <= taken <= accepted.
+//
 // The table has a clock of its own that stands still between two leaders, so its spans are lower
 // bounds on any node. Pure; `now` is of the steady clock.
 #pragma once
@@ -55,6 +57,7 @@ public:
   std::vector<std::uint64_t> take_changed() { return std::exchange(changed_, {}); }
   std::vector<std::uint64_t> take_evicted() { return std::exchange(evicted_, {}); }
   std::vector<std::uint64_t> senders() const;
+  bool knows(std::uint64_t sender) const { return senders_.contains(sender); }
   /// Ends the sender's changes of this turn. Returns the argument for `release`.
   std::uint64_t seal(std::uint64_t sender);
   /// `refusal`: not empty if the write has failed.

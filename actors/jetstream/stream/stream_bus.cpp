@@ -120,6 +120,7 @@ void bus_subscriptions::set(const std::set<std::string>& filters) {
 }
 
 void bus_subscriptions::regroup(std::string_view queue, std::string_view import_queue) {
+  if (!follows_imports_) import_queue_ = std::string(import_queue);
   if (queue == queue_ && import_queue == import_queue_) return;
   std::set<std::string> filters;
   add_filters_to(filters);
@@ -162,6 +163,15 @@ void bus_subscriptions::watch_imports() {
   });
 }
 
+void bus_subscriptions::set_imports(bool follows) {
+  if (std::exchange(follows_imports_, follows) == follows) return;
+  shadows_.clear();
+  if (!follows) return bus_.shard().forget_links_watcher(this);
+  for (const auto& [filter, sub] : subscriptions_)
+    follow_imports(filter, *sub);
+  watch_imports();
+}
+
 void bus_subscriptions::set_private(const std::set<std::string>& filters) {
   is_private_ = true;
   set_without_imports(filters);
@@ -172,13 +182,13 @@ void bus_subscriptions::follow_imports(const std::string& filter, routing::subsc
   shadows_.add({this, &bus_.shard(), bus_.reactor()}, sub, filter, import_queue_);
 }
 
-bool bus_subscriptions::deliver(routing::subscription& sub, const routing::message& m) {
+inline bool bus_subscriptions::hand_over(routing::subscription* sub, const routing::message& m) {
   if (bus_.is_sending() || (!is_private_ && mqtt::is_channel_subject(m.subject))) return false;
   if (m.trace != nullptr) [[unlikely]] {
     if (on_traced_) on_traced_(m);
     if (m.trace->only()) return true; // or the publisher would get "no responders"
   }
-  ++sub.delivered;
+  if (sub != nullptr) ++sub->delivered;
   const busy_scope busy(actor_);
   actor_.count_messages(1, bus_.now());
   if (m.by_import && claimed_origin(m.headers())) [[unlikely]] {
@@ -193,5 +203,11 @@ bool bus_subscriptions::deliver(routing::subscription& sub, const routing::messa
   on_message_(m);
   return true;
 }
+
+bool bus_subscriptions::deliver(routing::subscription& sub, const routing::message& m) {
+  return hand_over(&sub, m);
+}
+
+bool bus_subscriptions::take(const routing::message& m) { return hand_over(nullptr, m); }
 
 } // namespace troupe::jetstream

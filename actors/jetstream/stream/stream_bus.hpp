@@ -70,9 +70,9 @@ public:
   void drop_notices() { notices_.clear(); }
   void flush_notices();
   void answer(std::string_view to, std::string_view headers, std::string_view body);
-  /// At once, also while other output is held.
-  void send_private(std::string_view to, std::string_view body) {
-    shard().publish_private(compose(to, {}, body));
+  /// At once, also while other output is held. `in`: the account, if it is not the stream's.
+  void send_private(std::string_view to, std::string_view body, routing::account* in = nullptr) {
+    (in != nullptr ? *in : account_).shard(reactor()).publish_private(compose(to, {}, body));
   }
   /// False if nobody took it.
   bool deliver(const delivery& what, client_id consumer, haste hurry, routing::producer& held_back);
@@ -126,6 +126,8 @@ public:
     follows_imports_ = false;
     set(filters);
   }
+  /// Begins or ends following the account's stream imports.
+  void set_imports(bool follows);
   /// Moves the subscriptions to that group, and their imports to `import_queue`.
   void regroup(std::string_view queue, std::string_view import_queue);
   /// As `regroup`, but the imports keep their group.
@@ -136,6 +138,8 @@ public:
   }
   /// Called first for each traced message, also if it is not to be delivered.
   void trace_by(handler on_traced) { on_traced_ = std::move(on_traced); }
+  /// Gives a message to the handler, as if a subscription had matched. Returns whether it is taken.
+  bool take(const routing::message& m);
 
 private:
   bool deliver(routing::subscription& sub, const routing::message& m) override;
@@ -144,6 +148,7 @@ private:
   connection_kind kind() const override { return connection_kind::jetstream; }
   void subscribe(const std::string& filter);
   void unsubscribe(routing::subscription& sub);
+  [[gnu::always_inline]] inline bool hand_over(routing::subscription* sub, const routing::message& m);
   void watch_imports();
   void follow_imports(const std::string& filter, routing::subscription& sub);
 

@@ -15,7 +15,7 @@ void stream_intake::publish(const published_message& m, std::int64_t now, held_a
   if (backlog_.empty() && !core_.is_on_hold() && !awaits_room() && !take(m, now, out)) return;
   if (is_backlog_full()) return refuse(m, make_api_error(api_errc::stream_too_many_requests), out);
   backlog_.push_back({std::string(m.subject), std::string(m.reply), std::string(m.headers),
-                      std::string(m.body), m.senders, m.stamp});
+                      std::string(m.body), m.senders, m.stamp, m.is_imported});
   backlog_bytes_ += backlog_.back().bytes();
   if (core_.is_on_hold()) left_from_hold_ = backlog_.size();
 }
@@ -31,7 +31,7 @@ std::optional<stream_seq> stream_intake::stage(const published_message& publishe
                                                held_answers& out) {
   incoming_message m{message_origin::client, published.subject, published.headers, published.body};
   const reply_target reply{core_.config().no_ack ? std::string_view{} : published.reply, out,
-                           published.senders, &published.stamp};
+                           published.answers_by(), &published.stamp};
   const auto answer_with = [&](const publish_result& how) -> std::optional<stream_seq> {
     if (how.what == publish_result::outcome::needs_read) return how.seq;
     replies_.acknowledge(reply, how, m.counter_value);
@@ -61,7 +61,7 @@ publish_forecast stream_intake::forecast(const published_message& published, std
 }
 
 void stream_intake::refuse(const published_message& m, const api_error& why, held_answers& out) {
-  if (!core_.config().no_ack) replies_.refuse({m.reply, out, m.senders, &m.stamp}, why);
+  if (!core_.config().no_ack) replies_.refuse({m.reply, out, m.answers_by(), &m.stamp}, why);
   if (m.senders != nullptr) m.senders->finish(m.stamp);
 }
 

@@ -26,6 +26,10 @@ struct published_message {
   std::string_view subject, reply, headers, body;
   sender_table* senders = nullptr; // has accepted `stamp`; nullptr: there is none
   publish_stamp stamp{};
+  bool is_imported = false; // its answers stay in this account, so no receipt has them
+
+  /// Returns the table that takes its answers, or nullptr.
+  sender_table* answers_by() const { return is_imported ? nullptr : senders; }
 };
 
 /// What the checks make of a message, for its trace.
@@ -77,7 +81,10 @@ private:
     std::string subject, reply, headers, body;
     sender_table* senders = nullptr;
     publish_stamp stamp{};
-    published_message view() const { return {subject, reply, headers, body, senders, stamp}; }
+    bool is_imported = false;
+    published_message view() const {
+      return {subject, reply, headers, body, senders, stamp, is_imported};
+    }
     std::size_t bytes() const {
       return sizeof(*this) + subject.size() + reply.size() + headers.size() + body.size();
     }

@@ -35,6 +35,7 @@ stream_service::stream_service(const service_parts& parts)
               return is_pausing() ? pause_->take_publish(m, bus_.shard().stamp()) : divert_(m);
             contain([&] { take_message(m, bus_.shard().stamp()); });
           },
+          [this](const routing::message& m, const publish_stamp& stamp) { take_imported(m, stamp); },
           [this](const routing::message& m) { trace(m); }),
       direct_gets_(
           bus_, [this](const routing::message& m) { requests_.take_direct_get(m); },
@@ -274,6 +275,14 @@ void stream_service::take_diverted(const routing::message& m, const publish_stam
   contain([&] { take_message(m, stamp); });
 }
 
+/// A queue would lose the way to the sender of a stamped message, who repeats it instead.
+void stream_service::take_imported(const routing::message& m, const publish_stamp& stamp) {
+  if (!is_diverted_) return take_diverted(m, stamp);
+  if (stamp.number != 0) return;
+  if (is_pausing()) pause_->take_publish(m, {});
+  else divert_(m);
+}
+
 std::optional<api_error> stream_service::refusal_of(const routing::producer_ref& publisher) const {
   if (!life_.is_sound() && !core_->is_on_hold()) return failure();
   if (tenant_ && !tenant_->shares_stream()) return make_api_error(api_errc::stream_sealed);
@@ -316,6 +325,7 @@ void stream_service::take_message(const routing::message& m, const publish_stamp
     if (is_put_off || !inlet_.accept(stamp)) return;
     taken.senders = inlet_.senders().get();
     taken.stamp = stamp;
+    taken.is_imported = m.by_import;
   } else {
     inlet_.on_unstamped(m);
   }

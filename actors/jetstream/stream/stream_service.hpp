@@ -182,6 +182,7 @@ private:
   template <class F>
   void contain(F step);
   void take_message(const routing::message& m, const publish_stamp& stamp);
+  void take_imported(const routing::message& m, const publish_stamp& stamp);
   std::optional<api_error> refusal_of(const routing::producer_ref& publisher) const;
   void seal_receipts();
   void take_copy(const routing::message& m);

@@ -28,6 +28,8 @@ public:
     };
     add_jetstream_servers(world_, shape_);
     for (size_t node = 0; node < shape_.nodes; ++node) {
+      // A scale-down checks ten segments a second.
+      world_.hosts[node].sizes.segment_bytes = 64 << 10;
       world_.start(node);
       workers_.emplace_back(commons_, node, 60s, false).connection.stick_to(node);
     }
