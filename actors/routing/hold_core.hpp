@@ -71,7 +71,7 @@ public:
   nanos heard_at() const { return heard_at_; }
   /// Returns whether the stream has confirmed nothing for longer than an election takes, although
   /// messages have waited. Giving them up does not end that.
-  bool is_stalled() const { return unconfirmed_for_ >= wait_for_leader; }
+  bool is_stalled(nanos longest = wait_for_leader) const { return unconfirmed_for_ >= longest; }
 
 private:
   struct held {

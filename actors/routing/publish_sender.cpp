@@ -27,11 +27,14 @@ constexpr std::chrono::seconds sender_idle_after{1}, sender_report_interval{1};
 constexpr std::chrono::seconds wait_for_last_receipt{1};
 constexpr std::size_t sender_pauses_from_bytes = 16 << 20, sender_pauses_from_count = 50'000;
 constexpr std::size_t most_bytes_of_sender = 128 << 20, most_bytes_of_senders = 256 << 20;
+/// Messages for the streams of importing accounts have a budget of their own.
+constexpr std::size_t max_bytes_of_import = 64 << 20, max_bytes_of_imports = 256 << 20;
+constexpr std::chrono::milliseconds import_stalls_after{300};
 /// The budget counts in whole steps, so a busy stream cannot shut out the quiet ones.
 constexpr std::size_t sender_budget_step = 64 << 10;
 constexpr std::size_t most_broken_objects = 256;
 
-std::atomic<std::size_t> bytes_of_senders{0};
+std::atomic<std::size_t> bytes_of_senders{0}, bytes_of_imports{0};
 std::atomic<int> waiting_senders{0};
 
 std::string_view text_of_failure(hold_failure why) {
@@ -73,8 +76,10 @@ publish_sender::~publish_sender() {
   set_waiting(false);
   bytes_of_senders -= counted_bytes_;
   std::size_t left = 0;
-  for (const auto& [group, one] : streams_)
+  for (const auto& [group, one] : streams_) {
     left += one.core.count();
+    if (one.is_import) bytes_of_imports -= one.counted_bytes;
+  }
   if (left > 0)
     log::warn("JetStream stops waiting for the confirmation of {} publishes of account '{}'", left,
               shard_.account().name);
@@ -92,11 +97,16 @@ void publish_sender::set_waiting(bool is_waiting) {
 // Publishes.
 
 publish_sender::stream::stream(publish_sender& owner, std::string_view name)
-    : all(owner), group(name), probe_to(publish_probe_subject(name)), stamped(name),
+    : all(owner), group(name), probe_to(publish_probe_subject(name)),
+ is_import(is_import_group(name)), stamped(name),
       core(*this, owner.id_, owner.admitted_ + 1),
       takes_stamps(owner.shard_.core().has_interest(probe_to)),
       has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {
   if (owner.interest_in(*this) == leader_interest::member) led_at = owner.now();
+}
+
+bool publish_sender::stream::is_stalled() const {
+  return is_import ? core.is_stalled(import_stalls_after) : core.is_stalled();
 }
 
 publish_sender::stream& publish_sender::stream_of(std::string_view group) {
@@ -127,8 +137,7 @@ publish_sender::admission publish_sender::admit(std::string_view group, const me
   if (!to.takes_stamps
       && (to.core.count() == 0 || now() >= to.stamps_ended_at + wait_for_last_receipt))
     return {};
-  if (to.counted_bytes > 0
-      && (counted_bytes_ >= most_bytes_of_sender || bytes_of_senders >= most_bytes_of_senders)) {
+  if (!has_room(to)) {
     refuse(to, m, "too many publishes wait for their streams", true);
     return {true};
   }
@@ -136,11 +145,11 @@ publish_sender::admission publish_sender::admit(std::string_view group, const me
                       || to.core.count() > sender_pauses_from_count || is_short_of_room(to);
   to.used_at = now();
   // A pause would also stop the publisher's messages to everybody else.
-  if (pauses && to.core.is_stalled()) {
+  if (pauses && !to.is_import && to.is_stalled()) {
     refuse(to, m, "too many publishes wait for a stream that confirms none", true);
     return {true};
   }
-  if (pauses && shard_.exchange_ != nullptr
+  if (pauses && !to.is_stalled() && shard_.exchange_ != nullptr
       && std::find(to.paused.rbegin(), to.paused.rend(), m.producer) == to.paused.rend()) {
     to.paused.push_back(m.producer);
     shard_.exchange_->pace(m.producer, {pace_order::hold});
@@ -171,11 +180,20 @@ void publish_sender::on_no_responders(shard_actor& shard, std::string_view subje
 void publish_sender::count_bytes(stream& one) {
   const std::size_t bytes = one.core.bytes() / sender_budget_step * sender_budget_step;
   const std::size_t growth = bytes - std::exchange(one.counted_bytes, bytes); // may wrap
-  counted_bytes_ += growth;
-  if (growth != 0) bytes_of_senders += growth;
+  if (growth == 0) return;
+  (one.is_import ? bytes_of_imports : bytes_of_senders) += growth;
+  if (!one.is_import) counted_bytes_ += growth;
+}
+
+bool publish_sender::has_room(const stream& one) const {
+  if (one.counted_bytes == 0) return true;
+  if (one.is_import)
+    return one.counted_bytes < max_bytes_of_import && bytes_of_imports < max_bytes_of_imports;
+  return counted_bytes_ < most_bytes_of_sender && bytes_of_senders < most_bytes_of_senders;
 }
 
 bool publish_sender::is_short_of_room(const stream& one) const {
+  if (one.is_import) return one.counted_bytes > 0 && bytes_of_imports > max_bytes_of_imports / 4 * 3;
   return one.counted_bytes > 0
          && (counted_bytes_ > most_bytes_of_sender / 2
              || bytes_of_senders > most_bytes_of_senders / 4 * 3);
@@ -203,7 +221,7 @@ void publish_sender::advance(stream& one) {
   const bool is_crowded = one.core.bytes() > sender_pauses_from_bytes / 2
                           || one.core.count() > sender_pauses_from_count / 2
                           || is_short_of_room(one);
-  if (is_crowded && !one.core.is_stalled()) return;
+  if (is_crowded && !one.is_stalled()) return;
   if (!one.paused.empty()) one.used_at = now();
   for (const producer_ref& who : std::exchange(one.paused, {}))
     shard_.exchange_->pace(who, {pace_order::release});
@@ -277,21 +295,24 @@ void publish_sender::stream::fail(const message& m, hold_failure why, bool is_sh
   };
   // A stream that was deleted, or has dropped the subject, is no problem for /statusz.
   if (is_shared || ((!takes_errors(m) || has_no_ack) && (has_ended || is_unwanted())))
-    all.count_failure(m, text_of_failure(why));
+    all.count_failure(*this, m, text_of_failure(why));
   else all.refuse(*this, m, text_of_failure(why));
 }
 
-void publish_sender::count_failure(const message& m, std::string_view reason) {
-  ++failed_.count;
-  failed_.subject = m.subject;
-  failed_.reason = reason;
+publish_sender::failures& publish_sender::count_failure(const stream& to, const message& m,
+                                                        std::string_view reason) {
+  failures& all = to.is_import ? failed_imports_ : failed_;
+  ++all.count;
+  all.subject = m.subject;
+  all.reason = reason;
+  return all;
 }
 
 void publish_sender::refuse(stream& to, const message& m, std::string_view reason,
                             bool is_overload) {
-  count_failure(m, reason);
-  if (!takes_errors(m) || to.has_no_ack) {
-    ++failed_.unanswered;
+  failures& all = count_failure(to, m, reason);
+  if (!takes_errors(m) || to.has_no_ack || to.is_import) {
+    ++all.unanswered;
     return;
   }
   api_error why = make_api_error(is_overload ? api_errc::stream_too_many_requests
@@ -348,15 +369,21 @@ void publish_sender::on_timer() {
   set_waiting(
       std::ranges::any_of(streams_, [](const auto& one) { return one.second.core.count() > 0; }));
   report_failures();
-  if (!streams_.empty() || failed_.count > 0)
+  if (!streams_.empty() || failed_.count + failed_imports_.count > 0)
     shard_.home().timers().arm(timer_, now() + sender_tick);
 }
 
 void publish_sender::report_failures() {
-  if (failed_.count == 0 || now() < report_at_) return;
+  if (failed_.count + failed_imports_.count == 0 || now() < report_at_) return;
   report_at_ = now() + sender_report_interval;
-  const failures all = std::exchange(failed_, {});
-  const std::string detail = fmt::format("the last on {}: {}", go_quote(all.subject), all.reason);
+  report(std::exchange(failed_, {}), {});
+  report(std::exchange(failed_imports_, {}), "for a stream of an account that imports them, ");
+}
+
+void publish_sender::report(const failures& all, std::string_view whose) const {
+  if (all.count == 0) return;
+  const std::string detail =
+      fmt::format("{}the last on {}: {}", whose, go_quote(all.subject), all.reason);
   log::warn("JetStream has given up {} of account {}, {}",
             observe::format_count(all.count, "message"), go_quote(shard_.account().name), detail);
   if (all.unanswered == 0) return;

@@ -60,9 +60,12 @@ private:
     void fail(const message& m, hold_failure why, bool is_shared) override;
     bool repeat(const message& m, const publish_stamp& stamp) override;
     void probe(const publish_stamp& stamp) override;
+    /// Returns whether a pause of its publishers would not help.
+    bool is_stalled() const;
 
     publish_sender& all;
     const std::string group, probe_to;
+    const bool is_import; // the stream is of another account, which must not harm this one
     std::string stamped;
     hold_core core;
     std::vector<producer_ref> paused;
@@ -91,14 +94,16 @@ private:
   stream& stream_of(std::string_view group);
   void follow_interest(stream& one);
   void refuse(stream& to, const message& m, std::string_view reason, bool is_overload = false);
-  void count_failure(const message& m, std::string_view reason);
+  failures& count_failure(const stream& to, const message& m, std::string_view reason);
   void count_bytes(stream& one);
+  bool has_room(const stream& one) const;
   bool is_short_of_room(const stream& one) const;
   leader_interest interest_in(const stream& one) const;
   void advance(stream& one);
   void set_waiting(bool is_waiting);
   void on_timer();
   void report_failures();
+  void report(const failures& all, std::string_view whose) const;
   nanos now() const;
 
   shard_actor& shard_;
@@ -113,7 +118,7 @@ private:
   std::vector<waiting_answer> answers_;
   std::string answer_text_;
   std::deque<std::string> broken_objects_;
-  failures failed_;
+  failures failed_, failed_imports_;
   nanos report_at_{};
   bool is_waiting_ = false;
   timer timer_;

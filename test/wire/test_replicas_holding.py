@@ -124,6 +124,29 @@ class StreamImports(ReplicaCase):
 
         self.publish_during(holder, lambda: scale(3), lambda: scale(1))
 
+    def test_a_stream_without_a_leader_does_not_pause_the_exporter(self) -> None:
+        holder = self.stream(replicas=1)
+        self.publish_during(holder)
+        node = self.others(holder)[0]
+        exporter = Caller(self, node.server, user="E", **{"pass": "p"})
+        holder.kill()
+        exporter.c.send(pub("e.x", "x" * 100_000) * 200).send("PING\r\n")
+        self.assertEqual(exporter.c.read_op().strip(), b"PONG")
+        self.assertNotIn("has given up", node.server.log(), "the publisher has waited for that")
+        node.server.wait_log('of account "E", for a stream of an account that imports them')
+
+    def test_a_message_that_the_import_refuses_delays_no_other(self) -> None:
+        for node in self.cluster.nodes:
+            node.reload(ON + accounts(A=ON + 'imports: [{stream: {account: E, subject: e.>}, to: ">"}]', E="exports: [{stream: e.>}]"))
+        a = self.at(self.cluster.nodes[0])
+        holder = self.named(a.create("S", subjects=[">"], no_ack=True)["cluster"]["leader"])
+        node = self.others(holder)[0]
+        exporter = Caller(self, node.server, user="E", **{"pass": "p"})
+        wait_until(lambda: exporter.c.send(pub("e.first", "")) and "first" in self.subjects(a), "the interest")
+        exporter.c.send(pub("e.$NRG.T.P.1", "") + pub("e.last", ""))
+        wait_until(lambda: "last" in self.subjects(a), "the next message")
+        self.assertNotIn("has given up", node.server.log())
+
     def test_the_end_of_an_import_or_of_the_stream_leaves_no_interest(self) -> None:
         leader = self.stream()
         self.publish_during(leader)

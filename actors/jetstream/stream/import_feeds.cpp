@@ -109,10 +109,14 @@ private:
       owner_.on_message_(m, stamp());
       return true;
     }
-    return deliver_imported({*import_, shard(), own, owner_.bus_.account_name()}, m,
-                            [this](const routing::message& here) {
-                              return owner_.entrance_.take(here);
-                            });
+    const auto enter = [this](const routing::message& here) {
+      return !here.subject.starts_with(probe_prefix) && owner_.entrance_.take(here);
+    };
+    if (deliver_imported({*import_, shard(), own, owner_.bus_.account_name()}, m, enter))
+      return true;
+    if (stamp().number == 0) return false;
+    owner_.on_message_({}, stamp()); // or the sender's next messages would wait for it
+    return true;
   }
   void expired(routing::subscription&) override {}
   client_id id() const override { return owner_.bus_.id(); }

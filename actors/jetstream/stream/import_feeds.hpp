@@ -34,7 +34,8 @@ public:
     announcing, // it subscribes, and ignores the messages
     taking,
   };
-  /// Gets messages and probes within a match. The sender in a stamp differs for each feed.
+  /// Gets messages and probes within a match. The sender in a stamp differs for each feed. A
+  /// stamped message that the import does not pass comes without a subject.
   using handler = std::function<void(const routing::message&, const publish_stamp&)>;
 
   import_feeds(stream_bus& bus, handler on_message, bus_subscriptions::handler on_traced = {});

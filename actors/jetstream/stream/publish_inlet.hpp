@@ -77,11 +77,10 @@ public:
   /// The group of its subscriptions.
   std::string_view queue() const { return table_ ? group_ : bus_.queue(); }
 
-  // After a clean handover to a replica that the senders cannot reach.
-
-  /// True: the caller passes the message on, and the successor answers it.
+  /// Counts a message as taken that is not stored here. False: it is not its sender's next one.
   bool take_over(const publish_stamp& stamp);
-  /// Once the relay has unsubscribed.
+  /// After a clean handover to a replica that the senders cannot reach, once the relay has
+  /// unsubscribed.
   void announce_move();
 
 private:

@@ -196,6 +196,7 @@ void stream_service::release() {
   sources_.reset();
   unload();
   if (!pause_) intake_.reset();
+  set_awaits_successor(false);
   waiting_messages_ = 0;
   owes_sweep_ = false;
 }
@@ -277,10 +278,12 @@ void stream_service::take_diverted(const routing::message& m, const publish_stam
 
 /// A queue would lose the way to the sender of a stamped message, who repeats it instead.
 void stream_service::take_imported(const routing::message& m, const publish_stamp& stamp) {
-  if (!is_diverted_) return take_diverted(m, stamp);
-  if (stamp.number != 0) return;
-  if (is_pausing()) pause_->take_publish(m, {});
-  else divert_(m);
+  if (is_diverted_ && stamp.number != 0) return;
+  if (is_diverted_) return is_pausing() ? pause_->take_publish(m, {}) : divert_(m);
+  if (!m.subject.empty()) return take_diverted(m, stamp);
+  // The stamps of a sender are finished in their order.
+  if (!intake_->has_backlog()) contain([&] { inlet_.take_over(stamp); });
+  turns_.soon();
 }
 
 std::optional<api_error> stream_service::refusal_of(const routing::producer_ref& publisher) const {
