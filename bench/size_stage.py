@@ -13,9 +13,10 @@ from disk import written_bytes
 from nodes import cpu_seconds
 
 # isort: split
-from harness import Server, free_port, wait_until
+from harness import Server, free_port, toolbox, wait_until
 from harness.server import is_troupe, patience
 
+GO_CLIENTS = pathlib.Path(__file__).resolve().parents[1] / "test" / "clients" / "go"
 PATIENCE = 600
 QUIET = 0.25  # seconds without new work, after which a step counts as over
 
@@ -25,6 +26,12 @@ class Cost(NamedTuple):
 
     cpu: float
     written: int
+
+
+def build_client(folder: str) -> str:
+    """Returns the program for a `Client`."""
+    subprocess.run(["go", "build", "-mod=readonly", "-o", folder, "./size"], cwd=GO_CLIENTS, env=toolbox.go_environment(True), check=True)
+    return f"{folder}/size"
 
 
 class Client(contextlib.ExitStack):

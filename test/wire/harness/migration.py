@@ -1,6 +1,7 @@
 """A JetStream cluster of nats-server, and one of Troupe with `migrate: true` and routes to it."""
 
 import json
+import pathlib
 import subprocess
 from typing import Any
 
@@ -25,6 +26,11 @@ MIGRATING = "jetstream { migrate: true }\n" + ACCOUNTS
 
 def as_user(name: str) -> dict[str, str]:
     return {"user": name, "pass": name}
+
+
+def read_bytes(nodes: list[Node]) -> int:
+    """Returns the bytes that the nodes have read from files so far."""
+    return sum(int(pathlib.Path(f"/proc/{node.server.pid}/io").read_text().split()[1]) for node in nodes)
 
 
 class MigratingCaller(Caller):

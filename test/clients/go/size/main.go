@@ -31,6 +31,7 @@ type step struct {
 	InFlight int
 	Rate     float64
 	Sequence uint64
+	IDs      bool // each message has a Nats-Msg-Id
 }
 
 var (
@@ -40,7 +41,7 @@ var (
 		"get": get, "consumer": createConsumer, "visit": visit, "fetch": fetch, "work": work, "drain": drain,
 		"bucket": createBucket, "watch": watch, "put": put, "keys": keys, "ordered": ordered,
 		"put-objects": putObjects, "get-objects": getObjects, "repeats": repeats, "drained": countDrained,
-		"step-down": stepDown,
+		"step-down": stepDown, "keep-publishing": keepPublishing, "stop-publishing": stopPublishing,
 	}
 	conns []*nats.Conn
 	js    jetstream.JetStream // of the first connection

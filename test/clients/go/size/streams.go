@@ -4,6 +4,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -85,10 +86,14 @@ func stepDown(s step) any {
 func fill(s step) any {
 	last := uint64(0)
 	for n := range s.Count {
+		message := &nats.Msg{Subject: s.subject(n), Data: letters(s.Bytes)}
+		if s.IDs {
+			message.Header = nats.Header{jetstream.MsgIDHeader: {fmt.Sprint(s.Sequence + uint64(n))}}
+		}
 		if n%2000 == 1999 || n == s.Count-1 {
-			last = must(js.Publish(ctx, s.subject(n), letters(s.Bytes))).Sequence
+			last = must(js.PublishMsg(ctx, message)).Sequence
 		} else {
-			check(conns[0].Publish(s.subject(n), letters(s.Bytes)))
+			check(conns[0].PublishMsg(message))
 		}
 	}
 	expect("last sequence", last, s.Sequence+uint64(s.Count))
