@@ -65,6 +65,7 @@ private:
   };
 
   result<void> add_segment(segment_file& file, bool is_last) {
+    if (known_.on_segment) known_.on_segment();
     const stream_seq next = index_.marks.next;
     const bool is_in_order = file.has_header && file.header.first >= next;
     if (!is_in_order) {
@@ -179,6 +180,7 @@ private:
   }
 
   result<void> visit_messages(const visited_segment& one, int64_t since) {
+    if (known_.on_segment) known_.on_segment();
     const segment_file& file = *one.file;
     auto bytes = load_segment(files_, file);
     if (!bytes) return bytes.error();

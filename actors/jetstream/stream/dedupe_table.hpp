@@ -29,6 +29,7 @@ public:
   explicit dedupe_table(std::chrono::nanoseconds window, id_form form = id_form::hash)
       : window_(window), form_(form) {}
 
+  std::chrono::nanoseconds window() const { return window_; }
   void set_window(std::chrono::nanoseconds window) { window_ = window; }
   void set_form(id_form form) { form_ = form; }
   /// Moves the times of all ids, in O(1).

@@ -45,6 +45,21 @@ void fill_ids(opened_store& opened, visited_ids visited) {
 
 } // namespace
 
+void opened_store::append(std::string_view subject, std::string_view headers, std::string_view body,
+                          std::int64_t time) {
+  const stream_seq sequence = store->append(subject, headers, body, time);
+  last_id = read_publish_headers(headers).msg_id;
+  if (last_id.empty() || ids.window().count() <= 0) return;
+  const storage::stored_id id{sequence, time, storage::hash_of_id(last_id)};
+  store->ids().note(id);
+  ids.add(id, last_id);
+}
+
+void opened_store::skip(std::uint64_t count, std::int64_t time) {
+  store->skip(count, time);
+  last_id.clear();
+}
+
 bool may_page(const stream_config& config) {
   return config.storage == storage_type::file && config.retention == retention_policy::limits
          && config.max_msgs_per_subject <= 0 && !config.allow_rollup_hdrs && !config.allow_msg_ttl
@@ -54,12 +69,13 @@ bool may_page(const stream_config& config) {
 
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
                                 std::chrono::nanoseconds window, std::int64_t now,
-                                clock_trust trust, id_form form) {
+                                clock_trust trust, id_form form, std::function<void()> on_segment) {
   opened_store out;
   out.ids = dedupe_table(window, form);
   visited_ids visited;
   storage::message_visitor ids{now - window.count(),
                                [&](const storage::message_view& m) { visited.add(m, form); }};
+  ids.on_segment = std::move(on_segment);
   if (options.kind == storage::medium::disk) out.trust = trust;
   if (out.trust < clock_trust::system && window.count() > 0) ids.look_back = window.count();
   auto store = storage::stream_store::open(files, std::move(options), ids);

@@ -3,8 +3,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "actors/jetstream/stream/dedupe_table.hpp"
@@ -30,10 +32,24 @@ struct id_page {
 };
 
 struct opened_store {
+  /// Appends a message that another server has stored, and notes its id as an opening would.
+  void append(std::string_view subject, std::string_view headers, std::string_view body,
+              std::int64_t time);
+  /// Uses up sequences without a message.
+  void skip(std::uint64_t count, std::int64_t time);
+
   std::unique_ptr<storage::stream_store> store;
   dedupe_table ids;                        // with wall times
   std::string last_id;                     // of the last message, however old
   clock_trust trust = clock_trust::system; // in the time by which `ids` were chosen
+};
+
+/// A store that was opened and filled before its stream has an actor. The actor takes it over, so
+/// its start reads none of the messages and indexes again.
+struct prepared_store {
+  std::shared_ptr<storage::file_system> files; // outlives `messages`
+  opened_store messages;
+  bool is_replica = false; // it serves only in the role for which it was opened
 };
 
 /// The ids that a stream no longer needs. Freeing many takes too long for a reactor.
@@ -50,6 +66,7 @@ bool may_page(const stream_config& config);
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
                                 std::chrono::nanoseconds window, std::int64_t now,
                                 clock_trust trust = clock_trust::system,
-                                id_form form = id_form::hash);
+                                id_form form = id_form::hash,
+                                std::function<void()> on_segment = {});
 
 } // namespace troupe::jetstream

@@ -15,28 +15,41 @@ storage::extent_rule extent_rule_of(const stream_config& config, storage::medium
   return config.mirror ? storage::extent_rule::report : storage::extent_rule::skip;
 }
 
+result<opened_store> open_stream_store(storage::file_system& files, storage::store_options options,
+                                       const stream_config& config, std::string_view label,
+                                       bool is_replica, id_form form,
+                                       std::function<void()> on_segment) {
+  if (is_replica) options.on_lost = nullptr; // a peer may have them
+  options.extent = extent_rule_of(config, options.kind, is_replica);
+  options.pages = may_page(config);
+  const auto [trust, now] = cluster_clock::of_process().read();
+  auto messages = open_store(files, std::move(options), config.duplicate_window, now, trust, form,
+                             std::move(on_segment));
+  if (!messages) return messages;
+  for (const std::string& note : messages->store->recovery().notes)
+    log::warn("{}: {}", label, note);
+  if (const auto cut = messages->store->recovery().cut_bytes; cut > 0)
+    log::info("{}: cut off {} bytes of an interrupted write", label, cut);
+  return messages;
+}
+
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
                                        const stream_config& config, std::string_view label,
-                                       bool is_replica, id_form form) {
-  storage::store_options of_store = options;
-  if (is_replica) of_store.on_lost = nullptr; // a peer may have them
+                                       bool is_replica, id_form form, prepared_store* prepared) {
   const storage::extent_rule rule = extent_rule_of(config, options.kind, is_replica);
-  of_store.extent = rule;
-  of_store.pages = may_page(config);
   // A repair may replace a replica's files by shorter ones.
   if (is_replica) storage::remove_extent(files, options.directory);
-  const auto [trust, now] = cluster_clock::of_process().read();
-  auto messages = open_store(files, std::move(of_store), config.duplicate_window, now, trust, form);
+  result<opened_store> messages = prepared != nullptr ? std::move(prepared->messages) : opened_store{};
+  if (prepared == nullptr || prepared->is_replica != is_replica) {
+    messages->store.reset();
+    messages = open_stream_store(files, options, config, label, is_replica, form);
+  }
   if (!messages) return messages.error();
   if (const auto why = check_stream_lines(config))
     log::error("{}: a part of its configuration does not work: {}. Correct it with `nats stream "
                "edit`",
                label, go_quote(why->description));
-  for (const std::string& note : messages->store->recovery().notes)
-    log::warn("{}: {}", label, note);
-  if (const auto cut = messages->store->recovery().cut_bytes; cut > 0)
-    log::info("{}: cut off {} bytes of an interrupted write", label, cut);
   messages->store->set_compression(config.compression == store_compression::s2);
   auto consumers =
       is_replica ? storage::consumer_log::open_replicated(files, options.directory, options.key)
