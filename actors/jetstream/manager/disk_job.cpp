@@ -91,6 +91,7 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   if (auto ok = quarantine_forked_stream(*parts.storage, job.stream.meta, setup.store); !ok)
     return ok;
   if (setup.group) join_group(parts, job, setup);
+  setup.prepared = std::move(job.carried.prepared);
   setup.inherited_pulls = std::move(job.carried.legacy.pulls);
   setup.inherited_publishers = std::move(job.carried.legacy.publishers);
   setup.inherited_batches = std::move(job.carried.legacy.batches);

@@ -158,7 +158,7 @@ void slot_core::plan(const slot_orders::end_restore& order) {
     return;
   }
   add(step_kind::store_restored);
-  plan_opening();
+  if (!order.stays_closed) plan_opening();
 }
 
 void slot_core::plan(const slot_orders::update& order) {

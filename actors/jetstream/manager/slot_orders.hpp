@@ -86,6 +86,7 @@ struct end_restore {
   bool is_complete = false;
   std::shared_ptr<storage::file_system> memory{}; // the files of a memory stream
   bool awaits_catalog = false;                    // as in `stream_setup`
+  bool stays_closed = false; // until the catalog assigns it, so that it starts in its group
 };
 struct update {
   std::string config;

@@ -32,6 +32,7 @@ struct stream_succession {
   std::shared_ptr<storage::file_system> files;
   stream_legacy legacy;
   bool founds = false; // it is the only voter of a new group
+  std::shared_ptr<prepared_store> prepared{}; // of a migration, for the first actor
 };
 
 /// The state that its `slot_core` has published last, and its actor.

@@ -54,15 +54,22 @@ storage::apply_listener listener_of_ids(storage::stream_ids& ids) {
 
 result<group_files> group_files::open(storage::file_system& files,
                                       const storage::store_options& options, bool has_group,
-                                      std::chrono::nanoseconds window) {
-  auto opened = open_store(files, options, window, cluster_time());
-  if (!opened) return opened.error();
-  for (const std::string& note : opened->store->recovery().notes)
-    log::warn("JetStream: {}", note);
+                                      std::chrono::nanoseconds window,
+                                      const std::shared_ptr<prepared_store>& prepared) {
+  group_files out;
+  if (prepared) {
+    out.store_ = {prepared, prepared->messages.store.get()};
+  } else {
+    auto opened = open_store(files, options, window, cluster_time());
+    if (!opened) return opened.error();
+    for (const std::string& note : opened->store->recovery().notes)
+      log::warn("JetStream: {}", note);
+    out.store_ = std::move(opened->store);
+  }
   // This forgets the deliveries of messages that a crash has taken.
   if (!has_group) {
     const auto plain = storage::consumer_log::open(
-        files, options.directory, opened->store->totals().last, options.key, options.extent);
+        files, options.directory, out.store_->totals().last, options.key, options.extent);
     if (!plain) return plain.error();
     report_consumer_damage(**plain, options);
   }
@@ -71,11 +78,9 @@ result<group_files> group_files::open(storage::file_system& files,
   report_consumer_damage(**consumers, options);
   const auto hole = storage::read_hole(files, options.directory);
   if (!hole) return hole.error();
-  group_files out;
   out.hole_ =
       (*consumers)->notes().empty() ? *hole : std::max(*hole, storage::hole_kind::consumers);
   out.on_lost_ = options.on_lost;
-  out.store_ = std::move(opened->store);
   out.consumers_ = std::move(*consumers);
   out.is_in_memory_ = options.kind == storage::medium::memory;
   return out;

@@ -19,10 +19,12 @@ namespace troupe::jetstream {
 
 class group_files {
 public:
-  /// `has_group`: as the stream's `meta` says. `window`: its duplicate window.
+  /// `has_group`: as the stream's `meta` says. `window`: its duplicate window. It borrows the store of
+  /// `prepared`, if there is one.
   static result<group_files> open(storage::file_system& files,
                                   const storage::store_options& options, bool has_group,
-                                  std::chrono::nanoseconds window);
+                                  std::chrono::nanoseconds window,
+                                  const std::shared_ptr<prepared_store>& prepared = nullptr);
 
   /// Applies all entries that the node's log has beyond the files. Only for the sole voter of a
   /// group, or for the survivor of a rescue: some may not be committed.
@@ -44,7 +46,7 @@ private:
   result<void> replace_consumers(raft::log_position at, std::vector<storage::stored_consumer> all);
   result<void> write();
 
-  std::unique_ptr<storage::stream_store> store_;
+  std::shared_ptr<storage::stream_store> store_;
   std::unique_ptr<storage::consumer_log> consumers_;
   std::function<void(storage::sequence_range)> on_lost_;
   storage::hole_kind hole_ = storage::hole_kind::none;

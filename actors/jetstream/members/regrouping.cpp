@@ -52,8 +52,11 @@ result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& me
   const raft::group_id old{meta.group};
   storage::store_options options = place->store;
   options.extent = extent_rule_of(*config, options.kind, old != raft::group_id{});
-  auto files =
-      group_files::open(*place->files, options, old != raft::group_id{}, config->duplicate_window);
+  // After a failed write, the next opening has to go by the files.
+  std::shared_ptr<prepared_store> prepared = std::move(carried.prepared);
+  if (old != raft::group_id{}) prepared.reset(); // its entries need a resident store
+  auto files = group_files::open(*place->files, options, old != raft::group_id{},
+                                 config->duplicate_window, prepared);
   if (!files) return files.error();
   if (old != raft::group_id{}) {
     if (meta.id != 0 && value(old) != meta.id && files->lacks_beginning(cluster.log->load(old)))
@@ -76,6 +79,7 @@ result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& me
       return ok;
   if (auto ok = store_group(parts, meta, wanted.group, wanted.peers); !ok) return ok;
   carried.founds = true;
+  carried.prepared = std::move(prepared);
   log::info("Stream '{} > {}' begins a group from this replica", meta.account, meta.name);
   return {};
 }

@@ -38,8 +38,9 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
 }
 
 result<spawned_stream> spawn_stream(reactor& home, stream_setup setup) {
+  const std::shared_ptr<prepared_store> prepared = std::move(setup.prepared);
   auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup),
-                                 setup.group.has_value(), id_form_of(*setup.tools));
+                                 setup.group.has_value(), id_form_of(*setup.tools), prepared.get());
   if (!files) return files.error();
   // Lazy: it is not resumed before its first message.
   auto handle =

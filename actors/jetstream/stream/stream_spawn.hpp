@@ -97,6 +97,7 @@ struct stream_setup {
   std::shared_ptr<manager_link> manager;
   std::shared_ptr<storage::file_system> files;
   storage::store_options store; // its directory exists, and may have a consumer log in memory too
+  std::shared_ptr<prepared_store> prepared; // may be null
   stream_config config;
   stream_facts facts;
   consumer_limits limits;
