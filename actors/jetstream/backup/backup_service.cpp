@@ -169,6 +169,8 @@ void backup_service::receive(const restore_job_ptr& job, const std::shared_ptr<v
   };
   const auto place = place_of(*parts_.storage, job->meta, job->config);
   if (place) job->place = *place;
+  if (job->meta.id != 0) job->opener = parts_.storage->opener;
+  job->ids = id_form_of(*parts_.tools);
   if (place && of.is_open && run(admission, {{of.it->name(), job->config.name}, work, fail}))
     return receiving_.push_back(job);
   const std::string_view why = of.is_open ? too_many_transfers : jetstream_stops;
@@ -184,14 +186,22 @@ void backup_service::end_restore(const restore_job_ptr& job,
   const bool awaits_catalog = !job->failure && is_in_domain()
                               && job->of.request->route.purpose != request_purpose::migration
                               && parts_.tools->cluster->level.get() >= held_publishes.since;
-  const slot_orders::end_restore order{
-      job->id, !job->failure, job->meta.id == 0 ? job->place.files : nullptr, awaits_catalog};
+  slot_orders::end_restore order{job->id, !job->failure,
+                                 job->meta.id == 0 ? job->place.files : nullptr, awaits_catalog};
+  stream_entry* const stream = catalog_.enter(job->meta.account).find(job->meta.name);
+  if (auto prepared = std::move(job->prepared);
+      prepared && !job->failure && stream != nullptr && stream->id() == job->id) {
+    order.stays_closed = prepared->is_replica;
+    stream->successor.files = order.memory;
+    stream->successor.prepared = std::move(prepared);
+  }
   supervisor_.submit(job->meta.account, job->meta.name, order,
                      [job, then = std::move(then)](const slot_result& done) {
                        if (!done.how && !job->failure)
                          job->failure =
                              make_api_error(api_errc::stream_restore, done.how.error().context);
-                       then(job->failure ? nullptr : done.info);
+                       if (job->failure) return then(nullptr);
+                       then(done.info ? done.info : std::make_shared<const stream_info>());
                      });
 }
 

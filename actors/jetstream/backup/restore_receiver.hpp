@@ -22,6 +22,10 @@ struct restore_job {
   consumer_limits limits;
   std::int64_t max_payload = 0;
   std::unique_ptr<stream_usage> usage;
+  // A migration keeps its copy open, and leaves it to the stream's first actor.
+  std::shared_ptr<storage::file_opener> opener;
+  id_form ids = id_form::hash;
+  std::shared_ptr<prepared_store> prepared;
 
   bool has_begun = false; // the request is answered
   std::optional<api_error> failure;
