@@ -8,6 +8,7 @@
 #include "actors/jetstream/migrate/foreign_api.hpp"
 #include "actors/jetstream/migrate/stream_copy.hpp"
 #include "actors/jetstream/migrate/transfer_readers.hpp"
+#include "actors/jetstream/stream/stream_files.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -21,7 +22,8 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::milliseconds rest_between_rounds{10}, near_within{150};
-constexpr std::chrono::seconds snapshot_patience{10};
+constexpr std::chrono::seconds snapshot_patience{10}, rehearse_every{1};
+constexpr int rests_per_rehearsal = 20;
 /// The stream has accepted it, perhaps under a higher `max_payload` than today's.
 constexpr std::uint64_t largest_copied_message = 64 << 20;
 
@@ -37,8 +39,11 @@ public:
     job_.of.front->respond(job_.of.request, restore_response(subject));
     result<void> done = copy();
     copy_.reset();
-    store_.reset();
-    if (done) return done;
+    if (done) {
+      job_.prepared = std::move(prepared_);
+      return done;
+    }
+    prepared_.reset();
     // The run has to learn the cause before the name is free again.
     report_.failure = done.error().context;
     if (deferred_) answer(*deferred_);
@@ -54,10 +59,8 @@ private:
     if (!readers) return readers.error();
     storage::message_digest snapshot;
     if (auto ok = readers->empty() ? take_snapshot(snapshot) : result<void>{}; !ok) return ok;
-    auto store = storage::stream_store::open(*job_.place.files, job_.place.store);
-    if (!store) return store.error();
-    store_ = std::move(*store);
-    copy_.emplace(*store_, static_cast<copied_origin&>(*this),
+    if (auto ok = open(); !ok) return ok;
+    copy_.emplace(prepared_->messages, static_cast<copied_origin&>(*this),
                   stream_copy::rules{job_.config.max_msgs_per_subject});
     if (auto ok = copy_->compare(snapshot); !ok) return ok;
     report_.is_following = true;
@@ -67,19 +70,56 @@ private:
       if (const auto round = copy_->follow(); round) failures_ = 0;
       else if (!is_passing(round.error()) || ++failures_ > most_failures) return round.error();
       if (auto ok = copy_->summarize(); !ok) return ok;
-      report_.is_near = failures_ == 0 && steady_now() - began < near_within;
-      if (auto ok = report_.is_near ? store_->commit_here() : result<void>{}; !ok) return ok;
+      const bool is_near = failures_ == 0 && steady_now() - began < near_within;
+      if (auto ok = is_near ? store().commit_here() : result<void>{}; !ok) return ok;
+      // A long rehearsal leaves a tail, which the next round has to fetch before the pause.
+      report_.is_near = is_near && rehearse() < near_within;
       if (auto ok = take_orders(rest_between_rounds); !ok) return ok;
     }
     if (auto ok = finish(order_); !ok) return ok;
     for (answer(*std::exchange(deferred_, std::nullopt)); !deferred_;)
       if (auto ok = take_orders(move_lease); !ok) return ok;
     if (order_.step != copy_step::serve) return error{errc::malformed, "it was finished twice"};
+    store().rest();
     answer(*deferred_);
     return {};
   }
 
-  bool is_passing(const error& why) const { return why.code == errc::io_failed && !is_over_; }
+  storage::stream_store& store() const { return *prepared_->messages.store; }
+
+  /// Opens the snapshot's files as the stream's actor would, which takes them over at the end.
+  result<void> open() {
+    storage::store_options options = job_.place.store;
+    options.opener = job_.opener;
+    const bool is_replica = job_.config.num_replicas > 1;
+    auto messages =
+        open_stream_store(*job_.place.files, std::move(options), job_.config,
+                          "Stream " + job_.of.label(), is_replica, job_.ids, [this] { keep_up(); });
+    if (!messages) return messages.error();
+    prepared_ = std::make_shared<prepared_store>(
+        prepared_store{job_.place.files, std::move(*messages), is_replica});
+    return take_orders({});
+  }
+
+  /// Answers the orders within a step that cannot be ended. The next take_orders() reports an end.
+  void keep_up() { static_cast<void>(take_orders({})); }
+
+  /// Has the copy search for the consumers' messages, if that is due. Returns the search's time.
+  nanos rehearse() {
+    const nanos asked = steady_now();
+    if (deferred_ || asked < rehearse_at_) return {};
+    std::vector<moved_consumer> consumers;
+    if (const auto all = api_.consumers(job_.of.stream))
+      for (const foreign_consumer& one : *all)
+        consumers.push_back({one.name, to_json(one.config), one.created, one.summary, {}});
+    const nanos began = steady_now();
+    copy_->rehearse(job_.config.retention, consumers, cluster_time());
+    const nanos ended = steady_now();
+    rehearse_at_ = ended + std::max<nanos>(rehearse_every, rests_per_rehearsal * (ended - asked));
+    return ended - began;
+  }
+
+  bool is_passing(const error& why) const { return why.code == errc::io_failed && !ended_; }
 
   /// A memory stream of a release before 2.15 has none; the gets then take all.
   result<void> take_snapshot(storage::message_digest& sent) {
@@ -90,7 +130,12 @@ private:
     storage::restore_rules rules = limits_.rules();
     rules.max_message_bytes = largest_copied_message;
     rules.reserve = [this](std::uint64_t bytes) { return limits_.reserve(report_.bytes = bytes); };
-    rules.copied = [&sent](const storage::message_view& m) { sent.add(m); };
+    // An archive of nats-server before 2.15 is converted in one step, after its last chunk.
+    rules.copied = [this, &sent](const storage::message_view& m) {
+      constexpr std::uint64_t messages_between_orders = 64;
+      sent.add(m);
+      if (sent.messages % messages_between_orders == 0) keep_up();
+    };
     packed_restore restore(job_, std::move(rules));
     for (;;) {
       auto chunk = port_.receive(*chunks, snapshot_patience);
@@ -128,13 +173,14 @@ private:
       consumers.push_back(
           {{}, std::string(storage::source_checkpoint_name), order.source_checkpoint, 0, {}});
     return storage::write_restored_consumers(*job_.place.files, job_.place.store,
-                                             store_->totals().last, consumers);
+                                             store().totals().last, consumers);
   }
 
   // Orders.
 
   /// Answers those that ask for a report, and defers another one.
   result<void> take_orders(nanos patience) {
+    if (ended_) return *ended_;
     while (auto message = port_.receive(*orders_, std::exchange(patience, {}))) {
       heard_at_ = steady_now();
       auto order = decode_fields<copy_order>(message->body);
@@ -153,13 +199,13 @@ private:
   }
 
   error end(std::string why) {
-    is_over_ = is_told_ = true;
-    return {errc::unavailable, std::move(why)};
+    is_told_ = true;
+    return ended_.emplace(error{errc::unavailable, std::move(why)});
   }
 
   void answer(const std::string& reply) {
-    if (store_) {
-      const storage::store_state state = store_->totals();
+    if (copy_) {
+      const storage::store_state state = store().totals();
       report_.messages = state.messages;
       report_.bytes = state.bytes;
       report_.last = value(state.last);
@@ -185,7 +231,7 @@ private:
     return api_.next_messages(job_.of.stream, at);
   }
   result<void> go_on() override {
-    if (auto ok = limits_.reserve(store_->totals().bytes); !ok) return ok;
+    if (auto ok = limits_.reserve(store().totals().bytes); !ok) return ok;
     return take_orders({});
   }
 
@@ -198,14 +244,15 @@ private:
   node_bus port_;
   foreign_api api_;
   node_bus::inbox_ptr orders_;
-  std::unique_ptr<storage::stream_store> store_;
+  std::shared_ptr<prepared_store> prepared_;
   std::optional<stream_copy> copy_;
   copy_report report_;
   copy_order order_;
   std::optional<std::string> deferred_; // the reply subject of `order_`
-  nanos heard_at_ = steady_now();
+  nanos heard_at_ = steady_now(), rehearse_at_{};
   int failures_ = 0;
-  bool is_over_ = false, is_told_ = false;
+  std::optional<error> ended_; // by an order, or for lack of one
+  bool is_told_ = false;
 };
 
 } // namespace

@@ -8,13 +8,14 @@
 #include <utility>
 
 #include "protocol/subject/subject.hpp"
+#include "storage/match_search.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
 constexpr std::size_t most_gets_at_once = 256, window_bytes = 4 << 20;
 constexpr std::uint64_t copy_commit_bytes = 8 << 20;
-constexpr std::size_t copy_search_steps = 4096;
+constexpr std::size_t copy_search_steps = 4096, steps_between_orders = 1024;
 constexpr int most_settling_rounds = 2000;
 /// A get costs at least as much as so many sequences in a list, which has to fit into a message.
 constexpr std::uint64_t listed_for_a_get = 50, longest_list = 2'000'000;
@@ -78,21 +79,51 @@ result<std::uint64_t> stream_copy::first_at(std::int64_t time) const {
   }
 }
 
+result<std::vector<std::uint64_t>> stream_copy::search(const storage::subject_filters& filters,
+                                                       sequence_span within) const {
+  using enum storage::search_result::outcome;
+  std::vector<std::uint64_t> out;
+  storage::match_search matches;
+  stream_seq from{within.first};
+  for (std::size_t step = 1; value(from) <= within.last; ++step) {
+    const storage::search_result next = matches.next(store_, filters, from, copy_search_steps);
+    if (next.what == none || (next.what == found && value(next.sequence) > within.last)) break;
+    if (next.what == needs_read) {
+      if (auto ok = load(next.sequence); !ok) return ok.error();
+    } else if (next.what == more) {
+      from = next.sequence;
+    } else {
+      if (out.size() == most_matching) return too_many_matches();
+      out.push_back(value(next.sequence));
+      matches.on_taken(store_, filters, next.sequence);
+      from = next.sequence + 1;
+    }
+    if (auto ok = step % steps_between_orders == 0 ? origin_.go_on() : result<void>{}; !ok)
+      return ok.error();
+  }
+  return out;
+}
+
 result<std::vector<std::uint64_t>> stream_copy::matching(std::span<const std::string> filters,
                                                          sequence_span within) const {
-  const std::string all(any_tail);
+  const storage::subject_filters all{{filters.begin(), filters.end()}};
+  within.last = std::min(within.last, last());
   std::vector<std::uint64_t> out;
-  for (const std::string& filter : filters.empty() ? std::span(&all, 1) : filters)
-    for (std::uint64_t from = within.first; from <= within.last; from = out.back() + 1) {
-      const auto next = next_match(filter, from);
-      if (!next) return next.error();
-      if (*next == 0 || *next > within.last) break;
-      if (out.size() == most_matching) return too_many_matches();
-      out.push_back(*next);
-    }
-  std::ranges::sort(out);
-  out.erase(std::unique(out.begin(), out.end()), out.end());
+  const auto find = [&](sequence_span part) { return search(all, part); };
+  const auto add = [&](std::uint64_t sequence) -> result<void> {
+    if (!store_.contains(stream_seq{sequence})) return {};
+    if (out.size() == most_matching) return too_many_matches();
+    out.push_back(sequence);
+    return {};
+  };
+  if (auto ok = matches_.visit(all.texts(), within, find, add); !ok) return ok.error();
   return out;
+}
+
+void stream_copy::rehearse(retention_policy retention, std::span<const moved_consumer> consumers,
+                           std::int64_t now) {
+  static_cast<void>(find_positions(retention, consumers, *this, now)); // the pause has its own verdict
+  matches_.drop_unused();
 }
 
 // Comparisons.
@@ -130,8 +161,8 @@ result<void> stream_copy::compare_one(const foreign_message& m) const {
 // Additions.
 
 result<void> stream_copy::append(const foreign_message& m) {
-  if (m.sequence > last() + 1) store_.skip(m.sequence - last() - 1, m.time);
-  store_.append(m.subject, m.headers, m.body, m.time);
+  if (m.sequence > last() + 1) messages_.skip(m.sequence - last() - 1, m.time);
+  messages_.append(m.subject, m.headers, m.body, m.time);
   if (auto ok = compare_one(m); !ok) return ok;
   largest_ = std::max(largest_, m.headers.size() + m.body.size());
   return store_.totals().unwritten >= copy_commit_bytes ? store_.commit_here() : result<void>{};
@@ -153,7 +184,7 @@ result<void> stream_copy::fetch_tail() {
       if (auto ok = append(*answer); !ok) return ok;
       if (rules_.max_msgs_per_subject > 0) subjects.push_back(std::move(answer->subject));
     }
-    if (has_ended && last() < theirs_.last) store_.skip(theirs_.last - last(), theirs_.last_time);
+    if (has_ended && last() < theirs_.last) messages_.skip(theirs_.last - last(), theirs_.last_time);
     if (auto ok = is_listed_ ? result<void>{} : apply_subject_limit(subjects); !ok) return ok;
     if (auto ok = origin_.go_on(); !ok) return ok;
   }
@@ -249,6 +280,10 @@ result<void> stream_copy::summarize() {
     store_.compacted(*work);
     if (auto ok = store_.commit_here(); !ok) return ok;
     if (auto ok = origin_.go_on(); !ok) return ok;
+  }
+  for (storage::step_result step; !step.is_done;) {
+    step = store_.settle(copy_search_steps);
+    if (auto ok = step.needs_read ? load(*step.needs_read) : origin_.go_on(); !ok) return ok;
   }
   return {};
 }

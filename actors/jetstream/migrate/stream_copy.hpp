@@ -14,6 +14,8 @@
 
 #include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/foreign_documents.hpp"
+#include "actors/jetstream/migrate/match_cache.hpp"
+#include "actors/jetstream/stream/opened_store.hpp"
 #include "storage/stream_store.hpp"
 #include "storage/tools/stream_comparison.hpp"
 
@@ -43,16 +45,19 @@ public:
     std::uint64_t most_listed_gaps = 100'000;
   };
 
-  stream_copy(storage::stream_store& store, copied_origin& origin, rules by)
-      : store_(store), origin_(origin), rules_(by) {}
+  stream_copy(opened_store& messages, copied_origin& origin, rules by)
+      : messages_(messages), store_(*messages.store), origin_(origin), rules_(by) {}
 
   /// Before the first round: reads the whole store, which has to have these messages and no others.
   result<void> compare(const storage::message_digest& snapshot);
   /// Copies up to the origin's present end. Returns how many sequences that were.
   result<std::uint64_t> follow();
-  /// Writes the indexes of the full segments. Without them, the opening of the copy in the pause
-  /// would scan all messages.
+  /// Writes the indexes of the full segments and pages them, as the upkeep of a served stream does.
   result<void> summarize();
+  /// Searches the messages that the positions of these consumers need, and keeps the results. A later
+  /// find_positions() then searches only where the consumers have moved since.
+  void rehearse(retention_policy retention, std::span<const moved_consumer> consumers,
+                std::int64_t now);
   /// Makes the copy equal to the origin at a moment when that has reached `last`, and durable.
   /// `is_fed`: mirrors and sources still change the origin; the copy may then lack its last
   /// removals.
@@ -81,9 +86,13 @@ private:
   result<void> load(stream_seq sequence) const;
   /// 0: there is none.
   result<std::uint64_t> next_match(std::string_view filter, std::uint64_t from) const;
+  result<std::vector<std::uint64_t>> search(const storage::subject_filters& filters,
+                                            sequence_span within) const;
   std::size_t window() const { return gets_at_once(theirs_, largest_); }
 
+  opened_store& messages_;
   storage::stream_store& store_;
+  mutable match_cache matches_;
   copied_origin& origin_;
   const rules rules_;
   foreign_state theirs_;
