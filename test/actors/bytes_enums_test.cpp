@@ -66,7 +66,7 @@ TEST_CASE("bytes: the enumerators of JetStream are as recorded", "[bytes]") {
   CHECK_ENUMERATORS(r, change_kind, scaling, move);
   CHECK_ENUMERATORS(r, request_purpose, as_asked, alone, created, updated, last_resort, migration);
   CHECK_ENUMERATORS(r, request_sender, client, command, detoured_command);
-  CHECK_ENUMERATORS(r, desk_step, renew, prepare, watch, hold, fence, check, release, end);
+  CHECK_ENUMERATORS(r, desk_step, renew, prepare, watch, hold, fence, check, release, end, locate);
   CHECK_ENUMERATORS(r, copy_step, report, finish, serve, cancel);
   CHECK_ENUMERATORS(r, bus_frame::kind, accounts, enter, message, done, listen);
 }

@@ -21,9 +21,11 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::seconds step_patience{2}, load_patience{5};
-constexpr std::chrono::seconds report_answered_within{15}, finish_patience{60}, start_patience{30};
-constexpr std::chrono::seconds gains_within{30};
+constexpr std::chrono::seconds report_answered_within{15}, finish_patience{60};
+constexpr std::chrono::seconds gains_within{30}, interrupt_deferred_for{30}, check_holders_every{1};
 constexpr std::chrono::milliseconds look_every{10}, replicas_awaited_in_pause{150};
+/// The replicas of a larger stream would not be filled in that time.
+constexpr std::uint64_t max_bytes_filled_in_pause = 4 << 20;
 
 class group_mover {
 public:
@@ -84,6 +86,8 @@ private:
     foreign_side theirs;
     std::uint64_t bytes = 0; // of nats-server, for the progress
     std::string copy{};      // its subject
+    std::vector<cluster_member> holders{}; // of the copy
+    mutable nanos checked_at{};            // when those were last asked
     copy_report report{};
     std::vector<moved_consumer> consumers{};
     result<served_stream> served = served_stream{}; // at the end of the pause
@@ -151,6 +155,7 @@ private:
       auto subject = begin_copy(one);
       if (!subject) return subject.error();
       one.copy = std::move(*subject);
+      one.holders = session_.holders_of({one.theirs.name(), {}, {}});
       if (auto ok = await_copy(one); !ok) return ok;
     }
     return {};
@@ -249,25 +254,46 @@ private:
                                    + done.error().context};
   }
 
+  // Past the point of no return. Only an event ends a wait here, and no timer does.
+
   result<void> serve() {
+    returned_at_ = steady_now();
     result<void> done;
-    for (member& one : members_) {
-      if (auto ok = session_.order_copy(one.copy, {copy_step::serve}, step_patience); !ok)
-        done = ok.error();
-      if (auto ok = await_start(one); !ok) done = ok;
-    }
+    for (member& one : members_)
+      if (auto ok = start(one); !ok) done = ok;
     const nanos until = steady_now() + replicas_awaited_in_pause;
     for (member& one : members_)
       if (done) one.served = read_served_stream(session_, one.theirs.name());
     for (const member& one : members_)
-      while (done && steady_now() < until && is_growing(one))
-        run_.port.pause(look_every);
-    const result<void> released = order(desk_step::release, done ? load_patience : nanos{});
+      while (done && one.report.bytes <= max_bytes_filled_in_pause && steady_now() < until
+             && is_growing(one))
+        run_.port.pause(look_every / 5);
+    const result<void> released = session_.release(streams(), [&]() -> result<void> {
+      for (const member& one : members_)
+        if (auto ok = done ? keep_waiting(one, "all servers to reach it") : done; !ok) return ok;
+      return {};
+    });
     return done ? released : done;
   }
 
+  /// Returns an error if the stream cannot come any more, or if the operator has ended the run. An
+  /// interrupt leaves a pause the time to end in order.
+  result<void> keep_waiting(const member& one, std::string_view for_what) {
+    if (run_.port.is_stopping() || steady_now() - returned_at_ >= interrupt_deferred_for)
+      if (auto ok = check_interrupt(); !ok) return ok;
+    if (steady_now() - one.checked_at < check_holders_every) return {};
+    run_.journal.set_progress(fmt::format("{}: waiting for {}; see `troupe status`", label_of(one), for_what));
+    const result<void> alive = session_.check_holders(one.holders, {one.theirs.name(), {}, {}});
+    one.checked_at = steady_now();
+    return alive;
+  }
+
+  bool is_listed(const member& one) const {
+    return run_.node.shared().tools->cluster->board->find(account_, one.theirs.name()) != nullptr;
+  }
+
   result<foreign_stream> own_info(const member& one) {
-    if (!run_.node.shared().tools->cluster->board->find(account_, one.theirs.name()))
+    if (!is_listed(one))
       return error{errc::not_found, "the cluster has not taken its copy: see the servers' logs"};
     const auto answer =
         run_.port.call({session_.account(), "$JS.API.STREAM.INFO." + one.theirs.name(), {}, {}}, {},
@@ -275,17 +301,23 @@ private:
     return answer ? read_foreign_stream(*answer) : answer.error();
   }
 
-  /// A stream with replicas starts anew when its group begins. A copy of a member has to reach that
-  /// before new messages do, or an origin with interest retention would drop them.
-  result<void> await_start(const member& one) {
-    for (const nanos began = steady_now();; run_.port.pause(look_every / 5)) {
+  /// Has the copy served, and waits for its start. A copy of a member has to reach that member before
+  /// new messages do, or an origin with interest retention would drop them.
+  result<void> start(member& one) {
+    one.checked_at = steady_now();
+    const auto order_serve = [&] {
+      return static_cast<bool>(session_.order_copy(one.copy, {copy_step::serve}, step_patience));
+    };
+    const nanos began = steady_now();
+    for (bool is_ordered = false;; run_.port.pause(look_every / 5)) {
+      // A copy that has taken the order answers no more, so the catalog stands in for a lost answer.
+      is_ordered = is_ordered || is_listed(one) || order_serve();
       const auto info = own_info(one);
-      const nanos waited = steady_now() - began;
       if (info && (info->has_group || one.theirs.config().num_replicas <= 1)
-          && (!info->has_idle_origin || members_.size() == 1 || waited > step_patience))
+          && (!info->has_idle_origin || members_.size() == 1 || steady_now() - began > step_patience))
         return {};
-      if (waited > start_patience || run_.port.is_stopping())
-        return info ? error{errc::unavailable, "its replicas have no leader"} : info.error();
+      const char* const awaited = info ? "its replicas to have a leader" : "its copy to start";
+      if (auto ok = keep_waiting(one, awaited); !ok) return ok;
     }
   }
 
@@ -300,11 +332,21 @@ private:
 
   /// Returns the difference. A later run may miss it, since clients change the stream.
   std::string compare(member& one) {
+    const bool is_late = !one.served;
+    // A stream that was silent in the pause has clients by now, as one of an earlier run has.
+    const auto may_pass = [](const error& why) {
+      return why.code == errc::io_failed || why.code == errc::unavailable;
+    };
+    while (!one.served && may_pass(one.served.error()) && keep_waiting(one, "its answer")) {
+      run_.port.pause(10 * look_every);
+      one.served = read_served_stream(session_, one.theirs.name());
+    }
     const auto theirs = one.served ? api_.info(one.theirs.name()) : one.served.error();
     if (!theirs)
       return "it has moved, but was not compared: " + theirs.error().context
              + ". Keep nats-server, and run the command again";
-    std::string difference = moved_difference(*theirs, one.consumers, one.report, *one.served);
+    std::string difference = is_late ? later_difference(*theirs, one.consumers, *one.served)
+                                     : moved_difference(*theirs, one.consumers, one.report, *one.served);
     if (const auto noted = one.theirs.note_comparison(difference); !noted && !difference.empty())
       difference += ". A later run may NOT report this, since " + noted.error().context;
     return difference;
@@ -316,7 +358,7 @@ private:
   move_session session_;
   std::deque<member> members_;
   std::vector<seen_acks> acks_; // by consumer
-  nanos pause_{};
+  nanos pause_{}, returned_at_{};
   bool is_unprepared_ = false, is_holding_ = false, is_past_return_ = false;
 };
 

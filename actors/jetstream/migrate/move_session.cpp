@@ -13,6 +13,12 @@ namespace {
 
 constexpr std::chrono::seconds desk_patience{5}, renew_every{1};
 constexpr std::chrono::milliseconds ask_again_after{3};
+/// For a question that is repeated after silence.
+constexpr std::chrono::milliseconds probe_patience{250};
+
+error refusal_of(const cluster_member& node, const std::string& why) {
+  return {errc::unavailable, "server " + go_quote(node.name) + ": " + why};
+}
 
 } // namespace
 
@@ -62,33 +68,75 @@ const routing::account_ptr& move_session::account() {
   return account_;
 }
 
+std::vector<result<desk_answer>> move_session::ask(const std::vector<cluster_member>& nodes,
+                                                   desk_step step,
+                                                   const std::vector<moving_stream>& streams,
+                                                   nanos timeout) {
+  std::vector<bus_request> requests;
+  requests.reserve(nodes.size());
+  for (const cluster_member& node : nodes)
+    requests.push_back(request_to(node.id, {move_, step, name_, streams}));
+  std::vector<result<desk_answer>> out;
+  for (const result<std::string>& body : run_.port.ask_all(std::move(requests), timeout)) {
+    if (auto answer = body ? decode_fields<desk_answer>(*body) : std::nullopt)
+      out.emplace_back(std::move(*answer));
+    else out.emplace_back(body ? error{errc::io_failed, "its answer is unreadable"} : body.error());
+  }
+  return out;
+}
+
 result<std::vector<seen_acks>> move_session::order(desk_step step, nanos patience,
                                                    const std::vector<moving_stream>& streams) {
   std::vector<seen_acks> acks;
-  result<void> outcome;
   const nanos until = steady_now() + patience;
   for (std::vector<cluster_member> left = nodes_; !left.empty();) {
-    std::vector<bus_request> requests;
-    requests.reserve(left.size());
-    for (const cluster_member& node : left)
-      requests.push_back(request_to(node.id, {move_, step, name_, streams}));
-    const auto answers = run_.port.ask_all(std::move(requests), desk_patience);
+    auto answers = ask(left, step, streams, desk_patience);
     const std::vector<cluster_member> asked = std::exchange(left, {});
     for (std::size_t n = 0; n < asked.size(); ++n) {
-      auto answer = answers[n] ? decode_fields<desk_answer>(*answers[n]) : std::nullopt;
-      if (!answer) answer = {"it does not answer: it is down, or lacks `migrate: true`"};
+      result<desk_answer>& answer = answers[n];
+      if (!answer)
+        return refusal_of(asked[n], "it does not answer: it is down, or lacks `migrate: true`");
       if (answer->refusal.empty()) std::ranges::move(answer->acks, std::back_inserter(acks));
       else if (answer->may_repeat && steady_now() < until) left.push_back(asked[n]);
-      else
-        outcome =
-            error{errc::unavailable, "server " + go_quote(asked[n].name) + ": " + answer->refusal};
+      else return refusal_of(asked[n], answer->refusal);
     }
-    // A release goes on at the other nodes.
-    if (!outcome && step != desk_step::release) break;
     if (!left.empty()) run_.port.pause(ask_again_after);
   }
-  if (!outcome) return outcome.error();
   return acks;
+}
+
+result<void> move_session::release(const std::vector<moving_stream>& streams,
+                                   const std::function<result<void>()>& go_on) {
+  for (std::vector<cluster_member> left = nodes_;; run_.port.pause(ask_again_after)) {
+    const auto answers = ask(left, desk_step::release, streams, probe_patience);
+    const std::vector<cluster_member> asked = std::exchange(left, {});
+    // A node of 0.2.0 refuses for good once its hold has ended.
+    for (std::size_t n = 0; n < asked.size(); ++n)
+      if (answers[n] ? answers[n]->may_repeat : answers[n].error().code == errc::io_failed)
+        left.push_back(asked[n]);
+    if (left.empty()) return {};
+    if (auto ok = go_on(); !ok) return ok;
+  }
+}
+
+std::vector<cluster_member> move_session::holders_of(const moving_stream& stream) {
+  const auto answers = ask(nodes_, desk_step::locate, {stream}, desk_patience);
+  std::vector<cluster_member> out;
+  for (std::size_t n = 0; n < nodes_.size(); ++n)
+    if (!answers[n] || answers[n]->refusal.empty()) out.push_back(nodes_[n]);
+  return out;
+}
+
+result<void> move_session::check_holders(const std::vector<cluster_member>& holders,
+                                         const moving_stream& stream) {
+  const auto answers = ask(holders, desk_step::locate, {stream}, probe_patience);
+  for (std::size_t n = 0; n < holders.size(); ++n) {
+    if (!answers[n] && answers[n].error().code != errc::io_failed)
+      return refusal_of(holders[n], "it had the copy, and has left the cluster. Start it");
+    if (answers[n] && !answers[n]->refusal.empty())
+      return refusal_of(holders[n], answers[n]->refusal);
+  }
+  return {};
 }
 
 result<std::string> move_session::begin_copy(const stream_config& config, std::int64_t created) {
@@ -129,7 +177,7 @@ result<std::string> move_session::call(const api_query& query) {
   request_route route;
   route.sender = request_sender::command;
   const auto send = [&] {
-    return run_.port.call({account(), query.subject(), {}, query.body}, route, desk_patience);
+    return run_.port.call({account(), query.subject(), query.headers, query.body}, route, desk_patience);
   };
   const auto wait = [this, until = steady_now() + desk_patience] {
     run_.port.pause(ask_again_after);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,14 @@ public:
   /// Repeats it within `patience` at each node that asks for that. Returns the acks of all nodes.
   result<std::vector<seen_acks>> order(desk_step step, nanos patience,
                                        const std::vector<moving_stream>& streams = {});
+  /// Orders the step `release`, and repeats it at each node that is silent or not ready, until
+  /// `go_on` returns an error. A node without a route holds nothing that could reach the streams.
+  result<void> release(const std::vector<moving_stream>& streams,
+                       const std::function<result<void>()>& go_on);
+  /// Returns the nodes that have the copy of this stream, or may have it.
+  std::vector<cluster_member> holders_of(const moving_stream& stream);
+  /// Returns an error if one of these nodes has lost its route or its copy. Silence is no such proof.
+  result<void> check_holders(const std::vector<cluster_member>& holders, const moving_stream& stream);
   /// After the step `prepare`.
   const routing::account_ptr& account();
 
@@ -51,6 +60,9 @@ public:
 
 private:
   bus_request request_to(raft::node_id node, const desk_order& order) const;
+  /// Errors: `io_failed` after silence, `unavailable` without a route to a desk.
+  std::vector<result<desk_answer>> ask(const std::vector<cluster_member>& nodes, desk_step step,
+                                       const std::vector<moving_stream>& streams, nanos timeout);
   void renew();
 
   const run_parts& run_;

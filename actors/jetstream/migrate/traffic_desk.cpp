@@ -177,9 +177,27 @@ desk_answer traffic_desk::prepare(const desk_order& order) const {
   return {};
 }
 
+desk_answer traffic_desk::locate(const desk_order& order) const {
+  const std::lock_guard lock(local_->mutex);
+  const auto of = local_->accounts.find(order.account);
+  for (const moving_stream& stream : order.streams) {
+    if (of == local_->accounts.end() || !of->second.streams.contains(stream.name))
+      return {"it has lost the copy: see its log"};
+    if (const stream_entry& own = of->second.streams.at(stream.name); own.state == slot_state::offline)
+      return {"its copy is offline: " + own.offline};
+  }
+  return {};
+}
+
 void traffic_desk::take(const order_ptr& order, const answer_to& answer) {
   if (order->step == desk_step::prepare) return answer(prepare(*order));
+  if (order->step == desk_step::locate) return answer(locate(*order));
   const bool is_own = move_ && move_->move == order->move;
+  // Its lease or a restart has ended the hold here, and the streams have moved all the same.
+  if (order->step == desk_step::release && !is_own) {
+    mute_old_consumers(*order);
+    return answer({});
+  }
   if (order->step == desk_step::watch && !move_) move_ = order;
   else if (order->step == desk_step::watch && !is_own)
     return answer({"another `troupe migrate` is under way"});
@@ -242,6 +260,12 @@ void traffic_desk::fence(const answer_to& answer) {
   }
 }
 
+void traffic_desk::mute_old_consumers(const desk_order& order) const {
+  for (const moving_stream& stream : order.streams)
+    for (const std::string& subject : stream.push_to)
+      parts_.border->mute(order.account, subject, stream.name);
+}
+
 void traffic_desk::release(const order_ptr& order, const answer_to& answer) {
   std::vector<std::vector<std::string>> leaders; // the subjects of each stream's replicas
   for (const moving_stream& stream : move_->streams) {
@@ -251,9 +275,7 @@ void traffic_desk::release(const order_ptr& order, const answer_to& answer) {
     for (const raft::node_id peer : listed->peers)
       leaders.back().push_back(leader_subject(listed->id, peer));
   }
-  for (const moving_stream& stream : order->streams)
-    for (const std::string& subject : stream.push_to)
-      parts_.border->mute(move_->account, subject, stream.name);
+  mute_old_consumers(*order);
   const auto check = [leaders](traffic_guard& at, desk_answer& out) {
     const auto is_heard = [&](const std::string& one) {
       return at.shard().core().has_interest(one);

@@ -64,6 +64,8 @@ private:
 
   void take(const order_ptr& order, const answer_to& answer);
   desk_answer prepare(const desk_order& order) const;
+  desk_answer locate(const desk_order& order) const;
+  void mute_old_consumers(const desk_order& order) const;
   void set_in_doubt(bool is_in_doubt);
   void forget_listed();
   void hold(const answer_to& answer);
