@@ -354,11 +354,13 @@ consumer_answer list_consumer_infos(const consumer_call& call, consumer_set& con
   const storage::stream_store& store = consumers.stream().store();
   const std::uint64_t end = store.steps() + items_per_step;
   const std::size_t end_cost = list.cost + listed_cost_per_step;
+  const bool counts = !find_header(call.headers, uncounted_header);
   for (; list.next < list.names.size() && list.cost < max_page_cost; ++list.next) {
     consumer_core* one = consumers.find(list.names[list.next]);
     if (one == nullptr) continue;
     if (store.steps() >= end || list.cost >= end_cost) return later();
-    if (const auto step = make_exact(call, consumers, *one); !step.is_done) return after(step);
+    if (counts)
+      if (const auto step = make_exact(call, consumers, *one); !step.is_done) return after(step);
     list.cost += json_cost(to_json(one->config()));
     list.infos.push_back(to_json(one->info(call.now)));
   }

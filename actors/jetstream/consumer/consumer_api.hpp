@@ -46,6 +46,10 @@ struct consumer_progress {
   read_attempts reads;
 };
 
+/// A list with this header does not wait for the consumers to count their messages, so its
+/// `num_pending` may be wrong. A migration reads its consumers in the pause, and a count may be long.
+inline constexpr std::string_view uncounted_header = "Troupe-Uncounted";
+
 struct consumer_call {
   api_subject subject;
   std::string_view headers, body;

@@ -3,7 +3,9 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/jetstream/consumer/consumer_api.hpp"
 #include "actors/jetstream/migrate/foreign_side.hpp"
+#include "protocol/headers.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -60,8 +62,11 @@ result<void> compare_earlier_move(const run_parts& run, const std::string& accou
 } // namespace
 
 result<served_stream> read_served_stream(move_session& session, const std::string& name) {
-  auto consumers = read_foreign_consumers(
-      [&](std::uint64_t offset) { return session.call(consumer_list_query(name, offset)); });
+  auto consumers = read_foreign_consumers([&](std::uint64_t offset) {
+    api_query query = consumer_list_query(name, offset);
+    query.headers = header_builder().add(uncounted_header, "true").finish();
+    return session.call(query);
+  });
   auto info = consumers ? read_served_info(session, name) : consumers.error();
   if (!info) return info.error();
   return served_stream{std::move(*info), std::move(*consumers)};
