@@ -12,6 +12,7 @@
 #include "actors/jetstream/migrate/failed_jobs_core.hpp"
 #include "actors/jetstream/migrate/foreign_side.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
+#include "actors/jetstream/migrate/server_survey.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -38,6 +39,7 @@ public:
     if (auto ok = begin(names); !ok) return ok;
     result<void> done = copy_all();
     if (done) done = watch();
+    if (done) done = check_servers();
     const nanos began = steady_now();
     if (done) done = complete_copies();
     if (!done) return give_back(done.error());
@@ -206,6 +208,18 @@ private:
       if (auto ok = one.theirs.await_acks(until, run_.journal); !ok) return ok;
     }
     return check_interrupt();
+  }
+
+  /// Servers and clients may have come during the copy. A passing visitor does not cost that copy.
+  result<void> check_servers() const {
+    if (run_.options.is_forced) return {};
+    if (const std::string name = session_.new_server(); !name.empty())
+      return error{errc::limit_exceeded, "server " + go_quote(name) + " has joined during the copy"};
+    result<server_survey> found = server_survey{};
+    settles(run_, [&] { return (found = survey_servers(run_)) && found->risks.empty(); });
+    if (!found) return found.error();
+    if (found->risks.empty()) return {};
+    return error{errc::unavailable, found->risks.front() + "; or accept that with --force"};
   }
 
   // The pause.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <set>
 #include <utility>
 
@@ -14,11 +13,10 @@
 #include "actors/jetstream/migrate/group_move.hpp"
 #include "actors/jetstream/migrate/moved_config.hpp"
 #include "actors/jetstream/migrate/plan_core.hpp"
+#include "actors/jetstream/migrate/server_survey.hpp"
 #include "actors/jetstream/migrate/space_plan_core.hpp"
 #include "actors/jetstream/migrate/transfer_readers.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
-#include "actors/observe/units.hpp"
-#include "actors/reactor/machine_port.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "protocol/subject/subject.hpp"
@@ -27,8 +25,6 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::seconds survey_patience{5};
-/// A server that has just started or reloaded needs a moment for its catalog and its routes.
-constexpr std::chrono::seconds settle_patience{2};
 
 class migration_run {
 public:
@@ -68,15 +64,8 @@ private:
   }
   bool is_interrupted() const { return run_.journal.is_interrupted() || run_.port.is_stopping(); }
 
-  bool settles(const std::function<bool()>& is_ready) const {
-    for (const nanos until = steady_now() + settle_patience; !is_ready();
-         run_.port.pause(std::chrono::milliseconds(50)))
-      if (steady_now() >= until || is_interrupted()) return false;
-    return true;
-  }
-
   result<void> survey() {
-    if (!settles([this] {
+    if (!settles(run_, [this] {
           return !run_.node.members().empty()
                  && run_.node.shared().tools->cluster->board->has_catalog();
         }))
@@ -91,98 +80,34 @@ private:
                                       go_quote(one.name)));
     if (!run_.node.reaches_origin())
       return error{errc::unavailable, "this server has no route to a nats-server with JetStream"};
-    if (auto ok = await_routes(); !ok) return ok;
-    const link_census_ptr census = run_.node.shared().census();
-    for (const auto& [id, border] : census->borders)
-      if (border != api_border::own_gates)
-        if (auto ok = survey_foreign(id, border == api_border::migrating); !ok) return ok;
-    for (const observe::jetstream_peer& peer : census->jetstream_peers)
-      if (peer.is == observe::jetstream_peer::relation::replicates) survey_own(peer.server_id);
-    survey_own(run_.port.identity().server_id);
+    const auto servers = survey_servers(run_);
+    if (!servers) return servers.error();
+    for (const std::string& risk : servers->risks)
+      is_blocked_ |= !run_.accepts({}, {}, risk);
+    for (const surveyed_origin& one : servers->origins)
+      if (auto ok = add_accounts(one); !ok) return ok;
+    for (const std::string& id : servers->members)
+      add_room(id);
     return {};
   }
 
-  template <class T>
-  result<T> ask_server(const std::string& id, const char* page, const char* body,
-                       result<T> (*read)(std::string_view)) const {
-    result<std::string> answer = std::string();
-    settles([&] {
-      answer = run_.port.ask(
-          {run_.port.identity().system_account, "$SYS.REQ.SERVER." + id + page, {}, body},
-          survey_patience);
-      return answer || answer.error().code != errc::unavailable;
-    });
-    result<T> out = answer ? read(*answer) : answer.error();
-    if (out) return out;
-    return error{out.error().code, "server " + id + ": " + out.error().context};
-  }
-
-  /// The survey would miss the clients of a nats-server to which this server has no route.
-  result<void> await_routes() {
-    std::set<std::string> unknown;
-    link_census_ptr census = run_.node.shared().census();
-    for (const auto& [id, border] : census->borders) {
-      if (border != api_border::migrating) continue;
-      const auto peers = ask_server(id, ".ROUTEZ", "", read_foreign_routes);
-      if (!peers) return peers.error();
-      unknown.insert(peers->begin(), peers->end());
-    }
-    unknown.erase(run_.port.identity().server_id);
-    settles([&] {
-      census = run_.node.shared().census();
-      std::erase_if(unknown, [&](const std::string& id) { return census->borders.contains(id); });
-      for (const observe::jetstream_peer& peer : census->jetstream_peers)
-        unknown.erase(peer.server_id);
-      return unknown.empty();
-    });
-    // The census names no Troupe server without JetStream.
-    for (const std::string& id : unknown)
-      if (!ask_server(id, ".VARZ", "", read_foreign_server) && !is_interrupted())
-        is_blocked_ |= !run_.accepts(
-            {}, {},
-            fmt::format("server {} does not answer this one, so its clients are unknown. Connect "
-                        "them by a route",
-                        go_quote(id)));
-    return {};
-  }
-
-  /// Messages from leaf nodes and gateways pass no guard.
-  void survey_own(const std::string& id) {
-    const auto status = ask_server<api_response>(id, ".STATUSZ", "", [](std::string_view json) {
+  void add_room(const std::string& id) {
+    const auto status = ask_server<api_response>(run_, id, ".STATUSZ", "", [](std::string_view json) {
       return result<api_response>(api_response(json));
     });
     if (!status) warn({}, {}, status.error().context + ". Its room is not checked");
     room_.add_server(status ? status->at("/data/jetstream") : json_value{});
-    const auto server = ask_server(id, ".VARZ", "", read_foreign_server);
-    if (server && server->leaf_nodes + server->gateways > 0)
-      is_blocked_ |= !run_.accepts(
-          {}, {},
-          fmt::format("server {} has {} and {}, whose traffic cannot be held. Disconnect them",
-                      go_quote(server->name),
-                      observe::format_count(server->leaf_nodes, "leaf node"),
-                      observe::format_count(server->gateways, "gateway")));
   }
 
-  result<void> survey_foreign(const std::string& id, bool has_jetstream) {
-    const auto server = ask_server(id, ".VARZ", "", read_foreign_server);
-    if (!server) return server.error();
-    if (server->clients + server->leaf_nodes + server->gateways > 0)
-      is_blocked_ |= !run_.accepts(
-          {}, {},
-          fmt::format(
-              "nats-server {} has {}, {} and {}, whose traffic cannot be held. Move them to Troupe",
-              go_quote(server->name), observe::format_count(server->clients, "client"),
-              observe::format_count(server->leaf_nodes, "leaf node"),
-              observe::format_count(server->gateways, "gateway")));
-    if (!has_jetstream) return {};
-    if (!is_release_at_least(server->version, 2, 11))
+  result<void> add_accounts(const surveyed_origin& of) {
+    if (!is_release_at_least(of.server.version, 2, 11))
       return error{
           errc::unavailable,
           fmt::format("nats-server {} has release {}, which cannot pause consumers. Upgrade "
                       "it to 2.11 or later, or move with a stop",
-                      go_quote(server->name), server->version)};
-    const auto accounts =
-        ask_server(id, ".JSZ", R"({"accounts":true,"limit":1000000})", read_foreign_accounts);
+                      go_quote(of.server.name), of.server.version)};
+    const auto accounts = ask_server(run_, of.id, ".JSZ", R"({"accounts":true,"limit":1000000})",
+                                     read_foreign_accounts);
     if (!accounts) return accounts.error();
     accounts_.insert(accounts->begin(), accounts->end());
     return {};
@@ -204,7 +129,7 @@ private:
       const auto now = listing(account, name);
       return !now || (!now->is_changing && std::ssize(now->peers) >= now->replicas);
     };
-    if (settles(is_filled)) return;
+    if (settles(run_, is_filled)) return;
     fail(account, name,
          "it has moved, but its replicas are not filled yet. Keep nats-server, see `troupe "
          "status`, and run the command again");

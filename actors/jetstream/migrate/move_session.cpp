@@ -63,6 +63,12 @@ void move_session::renew() {
     run_.port.send({account_, copy, {}, encode_fields(copy_order{}, run_.port.level())});
 }
 
+std::string move_session::new_server() const {
+  for (const cluster_member& one : run_.node.members())
+    if (one.is_up && std::ranges::count(nodes_, one.id, &cluster_member::id) == 0) return one.name;
+  return {};
+}
+
 const routing::account_ptr& move_session::account() {
   if (!account_) account_ = run_.node.shared().local->account_named(name_);
   return account_;

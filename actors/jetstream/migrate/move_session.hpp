@@ -57,6 +57,8 @@ public:
   result<std::string> call(const api_query& query);
   /// One that is down and gets no orders. Empty: none.
   const std::string& absent_server() const { return absent_; }
+  /// Returns a server that is up by now and gets no orders, or an empty name.
+  std::string new_server() const;
 
 private:
   bus_request request_to(raft::node_id node, const desk_order& order) const;
