@@ -153,6 +153,10 @@ TEST_CASE("slot: a restore stores its configuration last, and removes only its o
     CHECK(s.run(slot_orders::quarantine{11, "another one"}) == ": running");
     CHECK(s.run(slot_orders::quarantine{10, "no place"}) == "finish quarantine: absent");
   }
+  SECTION("left to the catalog") {
+    CHECK(s.run(slot_orders::end_restore{.id = 10, .is_complete = true, .stays_closed = true})
+          == "store_restored: closed");
+  }
   SECTION("broken off") {
     CHECK(s.run(slot_orders::end_restore{10, false}) == "remove_folder: absent!");
   }

@@ -1,11 +1,13 @@
 #include <array>
 #include <iterator>
 #include <map>
+#include <numeric>
 #include <random>
 #include <string>
 #include <vector>
 
 #include "actors/jetstream/migrate/stream_copy.hpp"
+#include "protocol/headers.hpp"
 #include "storage/files/memory_file_system.hpp"
 #include "test/catch.hpp"
 
@@ -74,44 +76,57 @@ private:
   std::int64_t per_subject_;
 };
 
-std::unique_ptr<storage::stream_store> open_copy(storage::file_system& files,
-                                                 std::size_t segment_bytes = 0) {
+constexpr std::chrono::hours id_window{1};
+
+/// With `segment_bytes` it pages its full segments.
+opened_store open_copy(storage::file_system& files, std::size_t segment_bytes = 0) {
   storage::store_options options;
   options.segment_bytes = segment_bytes;
   options.directory = "/copy";
+  options.pages = segment_bytes != 0;
+  options.cache = std::make_shared<storage::page_cache>(1 << 20);
   REQUIRE(files.make_directory(options.directory));
-  auto store = storage::stream_store::open(files, options);
-  REQUIRE(store);
-  return std::move(*store);
+  auto opened = open_store(files, options, id_window, 0);
+  REQUIRE(opened);
+  return std::move(*opened);
 }
 
 } // namespace
 
 TEST_CASE("migration: a copy ends equal to a stream that has changed under it") {
+  const std::vector<std::string> filters{"s.3", "s.7"};
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     INFO("seed " << seed);
     const auto per_subject = static_cast<std::int64_t>(seed % 3);
     changing_origin origin(seed, per_subject);
     storage::memory_file_system files;
-    auto store = open_copy(files);
-    stream_copy copy(*store, origin, {per_subject, std::array{0U, 1U, 1000U}.at(seed / 3 % 3)});
+    auto opened = open_copy(files, per_subject == 0 && seed % 2 == 0 ? 1024 : 0);
+    stream_copy copy(opened, origin, {per_subject, std::array{0U, 1U, 1000U}.at(seed / 3 % 3)});
     for (int round = 0; round < 4; ++round) {
       for (int n = 0; n < 150; ++n)
         origin.change();
-      if (round < 3) REQUIRE(copy.follow());
+      if (round == 3) break;
+      REQUIRE(copy.follow());
+      REQUIRE(opened.store->commit_here());
+      REQUIRE(copy.summarize());
+      REQUIRE(copy.matching(filters, {1 + seed % 50, origin.last + 5}));
     }
     origin.is_running = false;
     REQUIRE(copy.settle(origin.last, false));
-    store.reset();
-    store = open_copy(files);
+    std::vector<std::uint64_t> matches;
+    for (const auto& [sequence, subject] : origin.subjects)
+      if (subject == filters[0] || subject == filters[1]) matches.push_back(sequence);
+    CHECK(copy.matching(filters, {1, origin.last}).value() == matches);
+    opened = {};
+    opened = open_copy(files);
     std::map<std::uint64_t, std::string> kept;
     for (std::uint64_t n = 1; n <= origin.last; ++n)
-      if (const auto m = store->read(stream_seq{n})) {
+      if (const auto m = opened.store->read(stream_seq{n})) {
         kept[n] = m->subject;
         CHECK((m->body == std::to_string(n) && m->time == static_cast<std::int64_t>(n)));
       }
     CHECK(kept == origin.subjects);
-    CHECK(value(store->totals().last) == origin.last);
+    CHECK(value(opened.store->totals().last) == origin.last);
   }
 }
 
@@ -119,36 +134,86 @@ TEST_CASE("migration: a copy has the indexes of its full segments before the pau
   changing_origin origin(1, 0);
   storage::memory_file_system files;
   origin.is_running = false;
-  const auto store = open_copy(files, 4096);
-  stream_copy copy(*store, origin, {});
+  auto opened = open_copy(files, 4096);
+  stream_copy copy(opened, origin, {});
   for (int n = 0; n < 1000; ++n) {
     origin.subjects[++origin.last] = "s.a";
     REQUIRE(copy.follow());
-    REQUIRE(store->commit_here());
+    REQUIRE(opened.store->commit_here());
   }
   REQUIRE(copy.summarize());
-  REQUIRE(store->segments().size() > 10);
-  for (const auto& in : store->segments())
-    CHECK(static_cast<bool>(files.open(store->files().index_path(in->number)))
-          == (in != store->segments().back()));
+  REQUIRE(opened.store->segments().size() > 10);
+  for (const auto& in : opened.store->segments())
+    CHECK(static_cast<bool>(files.open(opened.store->files().index_path(in->number)))
+          == (in != opened.store->segments().back()));
+}
+
+TEST_CASE("migration: an open copy knows the ids that a new opening finds") {
+  storage::memory_file_system files;
+  const auto with_id = [](const char* id) { return header_builder().add("Nats-Msg-Id", id).finish(); };
+  auto opened = open_copy(files);
+  opened.append("s.a", with_id("one"), "", 1);
+  opened.skip(1, 2);
+  CHECK(opened.last_id.empty());
+  opened.append("s.a", "", "", 3);
+  opened.append("s.a", with_id("four"), "", 4);
+  REQUIRE(opened.store->commit_here());
+  for (int opening = 1; opening <= 2; ++opening) {
+    CHECK(opened.ids.find("one", 5) == stream_seq{1});
+    CHECK(opened.ids.find("four", 5) == stream_seq{4});
+    CHECK(opened.store->ids().ledger().between({}, stream_seq{5}).size() == 2);
+    CHECK(opened.last_id == "four");
+    opened = {};
+    opened = open_copy(files);
+  }
+}
+
+TEST_CASE("migration: a search is repeated only for the sequences that are new to it") {
+  using spans = std::vector<sequence_span>;
+  match_cache cache;
+  const auto searched_for = [&](const char* filter, sequence_span within) {
+    spans searched;
+    std::vector<std::uint64_t> all;
+    const auto find = [&](sequence_span part) -> result<std::vector<std::uint64_t>> {
+      searched.push_back(part);
+      std::vector<std::uint64_t> out(part.last + 1 - part.first);
+      std::iota(out.begin(), out.end(), part.first);
+      return out;
+    };
+    REQUIRE(cache.visit({filter}, within, find, [&](std::uint64_t one) -> result<void> {
+      CHECK(one == within.first + all.size());
+      all.push_back(one);
+      return {};
+    }));
+    CHECK(all.size() == within.last + 1 - within.first);
+    return searched;
+  };
+  CHECK(searched_for("a", {10, 20}) == spans{{10, 20}});
+  CHECK(searched_for("a", {12, 15}).empty());
+  CHECK(searched_for("b", {12, 15}) == spans{{12, 15}});
+  CHECK(searched_for("a", {5, 25}) == spans{{5, 9}, {21, 25}});
+  cache.drop_unused();
+  CHECK(searched_for("a", {20, 25}).empty());
+  cache.drop_unused();
+  CHECK(searched_for("a", {5, 25}) == spans{{5, 9}});
 }
 
 TEST_CASE("migration: a copy is compared with its snapshot by content") {
   changing_origin origin(1, 0);
   storage::memory_file_system files;
-  auto store = open_copy(files);
-  CHECK(stream_copy(*store, origin, {}).compare({}));
-  store->append("s.a", "", "one", 1);
-  store->skip(2, 5);
-  store->append("s.b", "head", "two", 5);
-  REQUIRE(store->commit_here());
-  store.reset();
-  store = open_copy(files);
+  auto opened = open_copy(files);
+  CHECK(stream_copy(opened, origin, {}).compare({}));
+  opened.store->append("s.a", "", "one", 1);
+  opened.store->skip(2, 5);
+  opened.store->append("s.b", "head", "two", 5);
+  REQUIRE(opened.store->commit_here());
+  opened = {};
+  opened = open_copy(files);
   const auto compare_with = [&](const storage::message_view& second) {
     storage::message_digest sent;
     sent.add({stream_seq{1}, 1, "s.a", "", "one"});
     sent.add(second);
-    return stream_copy(*store, origin, {}).compare(sent);
+    return stream_copy(opened, origin, {}).compare(sent);
   };
   CHECK(compare_with({stream_seq{4}, 5, "s.b", "head", "two"}));
   CHECK(!compare_with({stream_seq{3}, 5, "s.b", "head", "two"}));
@@ -156,7 +221,7 @@ TEST_CASE("migration: a copy is compared with its snapshot by content") {
   CHECK(!compare_with({stream_seq{4}, 5, "s.c", "head", "two"}));
   CHECK(!compare_with({stream_seq{4}, 5, "s.b", "heat", "two"}));
   CHECK(!compare_with({stream_seq{4}, 5, "s.b", "head", "too"}));
-  CHECK(!stream_copy(*store, origin, {}).compare({}));
+  CHECK(!stream_copy(opened, origin, {}).compare({}));
 }
 
 TEST_CASE("migration: a copy is refused if the stream does not reach what it has accepted") {
@@ -165,8 +230,8 @@ TEST_CASE("migration: a copy is refused if the stream does not reach what it has
   origin.last = 3;
   origin.is_running = false;
   storage::memory_file_system files;
-  const auto store = open_copy(files);
-  stream_copy copy(*store, origin, {});
+  auto opened = open_copy(files);
+  stream_copy copy(opened, origin, {});
   CHECK(!copy.settle(4, false));
   CHECK(*copy.matching(std::vector<std::string>{"s.c", "s.a"}, {1, 3})
         == std::vector<std::uint64_t>{1, 3});

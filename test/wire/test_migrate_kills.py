@@ -12,24 +12,11 @@ from harness import wait_until
 from harness.client import Closed
 from harness.consumers import MS, SECOND
 from harness.jetstream_cluster import Node
-from harness.migration import MigrationCase
+from harness.migration import SNAPSHOT, TrappedMigration, copy_order, desk_order
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
-from harness.route_trap import RouteTrap
 from harness.server import Timeout
 
-ORDER = rb"[^\n]*\n\xff{9}."  # up to the first field
-
-
-def desk_order(step: int) -> bytes:
-    return rb"\$NRG\.T\.M\." + ORDER + rb"[\x80-\xff]*[\x00-\x7f]\x%02x" % step
-
-
-def copy_order(step: int) -> bytes:
-    return rb"\$NRG\.T\.C\." + ORDER + rb"\x%02x" % step
-
-
-SNAPSHOT = rb"\$JS\.API\.STREAM\.SNAPSHOT\."
 PHASES = {
     "snapshot": [SNAPSHOT],
     "tail": [SNAPSHOT, rb"\$JS\.API\.STREAM\.INFO\."],
@@ -46,17 +33,7 @@ OWN_PAUSE = "2100-01-01T00:00:00Z"
 
 
 @troupe_only
-class Kills(MigrationCase):
-    """n0 leads and gets no replica, so one of the other three copies."""
-
-    size = 4
-
-    def before_start(self) -> None:
-        self.cluster.nodes[0].config += 'server_tags: ["!jetstream"]\n'
-        self.trap = RouteTrap()
-        self.addCleanup(self.trap.close)
-        self.trap.insert(self.go.nodes + self.cluster.nodes)
-
+class Kills(TrappedMigration):
     def connections(self, done: threading.Event) -> Iterator[Node]:
         for node in itertools.cycle(self.cluster.nodes):
             if done.is_set():

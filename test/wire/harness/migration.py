@@ -8,6 +8,7 @@ from typing import Any
 from .jetstream_cluster import JetStreamCluster, Node
 from .peer import recent_go_server
 from .replica_case import Caller, ReplicaCase
+from .route_trap import RouteTrap
 from .server import die_with_parent, server_binary, wait_until
 
 ACCOUNTS = """accounts {
@@ -22,6 +23,17 @@ no_auth_user: a
 """
 PLAIN = "jetstream: enabled\n" + ACCOUNTS
 MIGRATING = "jetstream { migrate: true }\n" + ACCOUNTS
+# Patterns for a `RouteTrap`.
+SNAPSHOT = rb"\$JS\.API\.STREAM\.SNAPSHOT\."
+ORDER = rb"[^\n]*\n\xff{9}."  # up to the first field
+
+
+def desk_order(step: int) -> bytes:
+    return rb"\$NRG\.T\.M\." + ORDER + rb"[\x80-\xff]*[\x00-\x7f]\x%02x" % step
+
+
+def copy_order(step: int) -> bytes:
+    return rb"\$NRG\.T\.C\." + ORDER + rb"\x%02x" % step
 
 
 def as_user(name: str) -> dict[str, str]:
@@ -99,3 +111,15 @@ class MigrationCase(ReplicaCase):
     def at_go(self, account: str = "a") -> Caller:
         """Close it before a migration: that wants no client there."""
         return Caller(self, self.go.nodes[0].server, **as_user(account))
+
+
+class TrappedMigration(MigrationCase):
+    """All routes pass `self.trap`. n0 leads and gets no replica, so one of the other three copies."""
+
+    size = 4
+
+    def before_start(self) -> None:
+        self.cluster.nodes[0].config += 'server_tags: ["!jetstream"]\n'
+        self.trap = RouteTrap()
+        self.addCleanup(self.trap.close)
+        self.trap.insert(self.go.nodes + self.cluster.nodes)

@@ -14,7 +14,7 @@ from .jetstream_cluster import Node
 class RouteTrap(contextlib.ExitStack):
     def __init__(self) -> None:
         super().__init__()
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._relays: dict[Node, Node] = {}
         self._awaited: list[bytes] = []
         self._action: Callable[[], None] = lambda: None
@@ -33,7 +33,7 @@ class RouteTrap(contextlib.ExitStack):
 
     def arm(self, patterns: Iterable[bytes], action: Callable[[], None], drops: bool = False) -> None:
         """Messages have to match in this order, from their subjects on. The last one arrives after the action;
-        with `drops`, none of its kind does until `disarm`."""
+        with `drops`, none of its kind does until `disarm`. The action may arm the trap again."""
         with self._lock:
             self._awaited, self._action, self._drops = list(patterns), action, drops
 
