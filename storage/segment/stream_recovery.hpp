@@ -45,7 +45,8 @@ struct message_visitor {
   /// For a `since` from a clock that may be fast: this span before the stream's last time is
   /// visited too, in its oldest 32 MiB, which the next jobs may delete.
   std::optional<int64_t> look_back{};
-  /// Called before each segment is read, so that the thread can do other work during a long opening.
+  /// Called before each segment is read, so that the thread can do other work during a long
+  /// opening.
   std::function<void()> on_segment{};
 
   int64_t earliest(int64_t last_time) const {

@@ -150,7 +150,9 @@ TEST_CASE("migration: a copy has the indexes of its full segments before the pau
 
 TEST_CASE("migration: an open copy knows the ids that a new opening finds") {
   storage::memory_file_system files;
-  const auto with_id = [](const char* id) { return header_builder().add("Nats-Msg-Id", id).finish(); };
+  const auto with_id = [](const char* id) {
+    return header_builder().add("Nats-Msg-Id", id).finish();
+  };
   auto opened = open_copy(files);
   opened.append("s.a", with_id("one"), "", 1);
   opened.skip(1, 2);

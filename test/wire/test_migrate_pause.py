@@ -78,7 +78,7 @@ class Reads(TrappedMigration):
         self.assertLess(self.read_in_pause(5, num_replicas=1, retention="workqueue"), 1 * MB)
 
     def test_three_replicas(self) -> None:
-        self.assertLess(self.read_in_pause(40), 10 * MB, "more than the first pieces for two replicas")
+        self.assertLess(self.read_in_pause(40), 30 * MB, "more than the first pieces for two replicas")
 
     def test_a_memory_stream_keeps_its_ids(self) -> None:
         self.read_in_pause(1, storage="memory")

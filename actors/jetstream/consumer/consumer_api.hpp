@@ -47,7 +47,8 @@ struct consumer_progress {
 };
 
 /// A list with this header does not wait for the consumers to count their messages, so its
-/// `num_pending` may be wrong. A migration reads its consumers in the pause, and a count may be long.
+/// `num_pending` may be wrong. A migration reads its consumers in the pause, and a count may be
+/// long.
 inline constexpr std::string_view uncounted_header = "Troupe-Uncounted";
 
 struct consumer_call {

@@ -31,7 +31,7 @@ class stream_link;
 struct stream_succession {
   std::shared_ptr<storage::file_system> files;
   stream_legacy legacy;
-  bool founds = false; // it is the only voter of a new group
+  bool founds = false;                        // it is the only voter of a new group
   std::shared_ptr<prepared_store> prepared{}; // of a migration, for the first actor
 };
 

@@ -19,8 +19,8 @@ namespace troupe::jetstream {
 
 class group_files {
 public:
-  /// `has_group`: as the stream's `meta` says. `window`: its duplicate window. It borrows the store of
-  /// `prepared`, if there is one.
+  /// `has_group`: as the stream's `meta` says. `window`: its duplicate window. It borrows the store
+  /// of `prepared`, if there is one.
   static result<group_files> open(storage::file_system& files,
                                   const storage::store_options& options, bool has_group,
                                   std::chrono::nanoseconds window,

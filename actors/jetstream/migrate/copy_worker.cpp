@@ -113,7 +113,10 @@ private:
       for (const foreign_consumer& one : *all)
         consumers.push_back({one.name, to_json(one.config), one.created, one.summary, {}});
     const nanos began = steady_now();
+    // The run neither begins the pause meanwhile, nor takes a long search for a copy that lags.
+    report_.is_following = report_.is_near = false;
     copy_->rehearse(job_.config.retention, consumers, cluster_time());
+    report_.is_following = true;
     const nanos ended = steady_now();
     rehearse_at_ = ended + std::max<nanos>(rehearse_every, rests_per_rehearsal * (ended - asked));
     return ended - began;

@@ -86,8 +86,8 @@ public:
 private:
   struct member {
     foreign_side theirs;
-    std::uint64_t bytes = 0; // of nats-server, for the progress
-    std::string copy{};      // its subject
+    std::uint64_t bytes = 0;               // of nats-server, for the progress
+    std::string copy{};                    // its subject
     std::vector<cluster_member> holders{}; // of the copy
     mutable nanos checked_at{};            // when those were last asked
     copy_report report{};
@@ -214,7 +214,8 @@ private:
   result<void> check_servers() const {
     if (run_.options.is_forced) return {};
     if (const std::string name = session_.new_server(); !name.empty())
-      return error{errc::limit_exceeded, "server " + go_quote(name) + " has joined during the copy"};
+      return error{errc::limit_exceeded,
+                   "server " + go_quote(name) + " has joined during the copy"};
     result<server_survey> found = server_survey{};
     settles(run_, [&] { return (found = survey_servers(run_)) && found->risks.empty(); });
     if (!found) return found.error();
@@ -296,7 +297,8 @@ private:
     if (run_.port.is_stopping() || steady_now() - returned_at_ >= interrupt_deferred_for)
       if (auto ok = check_interrupt(); !ok) return ok;
     if (steady_now() - one.checked_at < check_holders_every) return {};
-    run_.journal.set_progress(fmt::format("{}: waiting for {}; see `troupe status`", label_of(one), for_what));
+    run_.journal.set_progress(
+        fmt::format("{}: waiting for {}; see `troupe status`", label_of(one), for_what));
     const result<void> alive = session_.check_holders(one.holders, {one.theirs.name(), {}, {}});
     one.checked_at = steady_now();
     return alive;
@@ -315,8 +317,8 @@ private:
     return answer ? read_foreign_stream(*answer) : answer.error();
   }
 
-  /// Has the copy served, and waits for its start. A copy of a member has to reach that member before
-  /// new messages do, or an origin with interest retention would drop them.
+  /// Has the copy served, and waits for its start. A copy of a member has to reach that member
+  /// before new messages do, or an origin with interest retention would drop them.
   result<void> start(member& one) {
     one.checked_at = steady_now();
     const auto order_serve = [&] {
@@ -324,11 +326,13 @@ private:
     };
     const nanos began = steady_now();
     for (bool is_ordered = false;; run_.port.pause(look_every / 5)) {
-      // A copy that has taken the order answers no more, so the catalog stands in for a lost answer.
+      // A copy that has taken the order answers no more, so the catalog stands in for a lost
+      // answer.
       is_ordered = is_ordered || is_listed(one) || order_serve();
       const auto info = own_info(one);
       if (info && (info->has_group || one.theirs.config().num_replicas <= 1)
-          && (!info->has_idle_origin || members_.size() == 1 || steady_now() - began > step_patience))
+          && (!info->has_idle_origin || members_.size() == 1
+              || steady_now() - began > step_patience))
         return {};
       const char* const awaited = info ? "its replicas to have a leader" : "its copy to start";
       if (auto ok = keep_waiting(one, awaited); !ok) return ok;
@@ -359,8 +363,9 @@ private:
     if (!theirs)
       return "it has moved, but was not compared: " + theirs.error().context
              + ". Keep nats-server, and run the command again";
-    std::string difference = is_late ? later_difference(*theirs, one.consumers, *one.served)
-                                     : moved_difference(*theirs, one.consumers, one.report, *one.served);
+    std::string difference =
+        is_late ? later_difference(*theirs, one.consumers, *one.served)
+                : moved_difference(*theirs, one.consumers, one.report, *one.served);
     if (const auto noted = one.theirs.note_comparison(difference); !noted && !difference.empty())
       difference += ". A later run may NOT report this, since " + noted.error().context;
     return difference;

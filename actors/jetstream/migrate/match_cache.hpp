@@ -20,8 +20,8 @@ public:
   using search = std::function<result<std::vector<std::uint64_t>>(sequence_span)>;
   using visitor = std::function<result<void>(std::uint64_t)>;
 
-  /// Visits the matches within the span in order, and calls `find` for the parts that no earlier call
-  /// has covered. The span must not reach beyond the stream's end. Stops at the first error.
+  /// Visits the matches within the span in order, and calls `find` for the parts that no earlier
+  /// call has covered. The span must not reach beyond the stream's end. Stops at the first error.
   result<void> visit(const std::vector<std::string>& filters, sequence_span within,
                      const search& find, const visitor& each);
   /// Forgets the parts that no visit has used since the last call.

@@ -92,9 +92,10 @@ private:
   }
 
   void add_room(const std::string& id) {
-    const auto status = ask_server<api_response>(run_, id, ".STATUSZ", "", [](std::string_view json) {
-      return result<api_response>(api_response(json));
-    });
+    const auto status =
+        ask_server<api_response>(run_, id, ".STATUSZ", "", [](std::string_view json) {
+          return result<api_response>(api_response(json));
+        });
     if (!status) warn({}, {}, status.error().context + ". Its room is not checked");
     room_.add_server(status ? status->at("/data/jetstream") : json_value{});
   }

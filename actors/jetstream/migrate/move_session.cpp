@@ -183,7 +183,8 @@ result<std::string> move_session::call(const api_query& query) {
   request_route route;
   route.sender = request_sender::command;
   const auto send = [&] {
-    return run_.port.call({account(), query.subject(), query.headers, query.body}, route, desk_patience);
+    return run_.port.call({account(), query.subject(), query.headers, query.body}, route,
+                          desk_patience);
   };
   const auto wait = [this, until = steady_now() + desk_patience] {
     run_.port.pause(ask_again_after);

@@ -42,8 +42,10 @@ public:
                        const std::function<result<void>()>& go_on);
   /// Returns the nodes that have the copy of this stream, or may have it.
   std::vector<cluster_member> holders_of(const moving_stream& stream);
-  /// Returns an error if one of these nodes has lost its route or its copy. Silence is no such proof.
-  result<void> check_holders(const std::vector<cluster_member>& holders, const moving_stream& stream);
+  /// Returns an error if one of these nodes has lost its route or its copy. Silence is no such
+  /// proof.
+  result<void> check_holders(const std::vector<cluster_member>& holders,
+                             const moving_stream& stream);
   /// After the step `prepare`.
   const routing::account_ptr& account();
 

@@ -75,9 +75,9 @@ result<std::string> ask_server(const run_parts& run, const std::string& id, cons
                                const char* body) {
   result<std::string> answer = std::string();
   settles(run, [&] {
-    answer = run.port.ask(
-        {run.port.identity().system_account, "$SYS.REQ.SERVER." + id + page, {}, body},
-        page_timeout);
+    answer =
+        run.port.ask({run.port.identity().system_account, "$SYS.REQ.SERVER." + id + page, {}, body},
+                     page_timeout);
     return answer || answer.error().code != errc::unavailable;
   });
   return answer;

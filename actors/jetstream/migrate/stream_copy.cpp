@@ -122,7 +122,8 @@ result<std::vector<std::uint64_t>> stream_copy::matching(std::span<const std::st
 
 void stream_copy::rehearse(retention_policy retention, std::span<const moved_consumer> consumers,
                            std::int64_t now) {
-  static_cast<void>(find_positions(retention, consumers, *this, now)); // the pause has its own verdict
+  static_cast<void>(
+      find_positions(retention, consumers, *this, now)); // the pause has its own verdict
   matches_.drop_unused();
 }
 
@@ -184,7 +185,8 @@ result<void> stream_copy::fetch_tail() {
       if (auto ok = append(*answer); !ok) return ok;
       if (rules_.max_msgs_per_subject > 0) subjects.push_back(std::move(answer->subject));
     }
-    if (has_ended && last() < theirs_.last) messages_.skip(theirs_.last - last(), theirs_.last_time);
+    if (has_ended && last() < theirs_.last)
+      messages_.skip(theirs_.last - last(), theirs_.last_time);
     if (auto ok = is_listed_ ? result<void>{} : apply_subject_limit(subjects); !ok) return ok;
     if (auto ok = origin_.go_on(); !ok) return ok;
   }

@@ -54,8 +54,8 @@ public:
   result<std::uint64_t> follow();
   /// Writes the indexes of the full segments and pages them, as the upkeep of a served stream does.
   result<void> summarize();
-  /// Searches the messages that the positions of these consumers need, and keeps the results. A later
-  /// find_positions() then searches only where the consumers have moved since.
+  /// Searches the messages that the positions of these consumers need, and keeps the results. A
+  /// later find_positions() then searches only where the consumers have moved since.
   void rehearse(retention_policy retention, std::span<const moved_consumer> consumers,
                 std::int64_t now);
   /// Makes the copy equal to the origin at a moment when that has reached `last`, and durable.

@@ -183,7 +183,8 @@ desk_answer traffic_desk::locate(const desk_order& order) const {
   for (const moving_stream& stream : order.streams) {
     if (of == local_->accounts.end() || !of->second.streams.contains(stream.name))
       return {"it has lost the copy: see its log"};
-    if (const stream_entry& own = of->second.streams.at(stream.name); own.state == slot_state::offline)
+    if (const stream_entry& own = of->second.streams.at(stream.name);
+        own.state == slot_state::offline)
       return {"its copy is offline: " + own.offline};
   }
   return {};

@@ -40,7 +40,8 @@ result<stream_files> open_stream_files(storage::file_system& files,
   const storage::extent_rule rule = extent_rule_of(config, options.kind, is_replica);
   // A repair may replace a replica's files by shorter ones.
   if (is_replica) storage::remove_extent(files, options.directory);
-  result<opened_store> messages = prepared != nullptr ? std::move(prepared->messages) : opened_store{};
+  result<opened_store> messages =
+      prepared != nullptr ? std::move(prepared->messages) : opened_store{};
   if (prepared == nullptr || prepared->is_replica != is_replica) {
     messages->store.reset();
     messages = open_stream_store(files, options, config, label, is_replica, form);
