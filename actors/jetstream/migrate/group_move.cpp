@@ -299,7 +299,7 @@ private:
     if (steady_now() - one.checked_at < check_holders_every) return {};
     run_.journal.set_progress(
         fmt::format("{}: waiting for {}; see `troupe status`", label_of(one), for_what));
-    const result<void> alive = session_.check_holders(one.holders, {one.theirs.name(), {}, {}});
+    result<void> alive = session_.check_holders(one.holders, {one.theirs.name(), {}, {}});
     one.checked_at = steady_now();
     return alive;
   }
