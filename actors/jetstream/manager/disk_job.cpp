@@ -91,6 +91,7 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   if (auto ok = quarantine_forked_stream(*parts.storage, job.stream.meta, setup.store); !ok)
     return ok;
   if (setup.group) join_group(parts, job, setup);
+  setup.prepared = std::move(job.carried.prepared);
   choose_role(setup);
   job.carried = {};
   auto spawned = spawn_stream(parts.front->gate_of(job.account, job.name).home(), std::move(setup),
