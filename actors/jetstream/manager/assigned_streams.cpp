@@ -59,6 +59,8 @@ void assigned_streams::take(const numbered_order_ptr& order) {
   if (plan != nullptr) return apply(number, *plan);
   if (offered != nullptr) return offer(number, *offered);
   if (const auto* asked = std::get_if<report_node>(&order->what)) {
+    if (asked->wanted.streams.empty() && !asked->wanted.wants_usage)
+      contain_failure([&] { parts_.fetch_account(asked->wanted.account); });
     std::vector<std::string> awaited = asked->wanted.streams;
     std::erase_if(awaited, [&](const auto& name) {
       return supervisor_.is_stalled(asked->wanted.account, name);

@@ -123,6 +123,8 @@ struct dismissal_call {
   bool is_final = false; // otherwise it is taken back to hand its streams over
 };
 
+/// Asks a node about an account. One that asks for nothing has the node load the account, which
+/// 0.2.0 does not do.
 struct report_call {
   std::string account;
   std::vector<std::string> streams; // their infos are wanted
