@@ -272,18 +272,31 @@ class OperatorMode(ReplicaCase):
         nodes[0].kill()
         self.assertEqual(TokenAsker(self, nodes[1].server, key).api("STREAM.INFO.S")["state"]["messages"], 1)
 
-    def test_restores_of_an_account_that_one_node_has_loaded(self) -> None:
+    def test_restores_spread_to_the_nodes_that_can_load_the_account(self) -> None:
         op, key = Operator(), Key(ACCOUNT)
         web = AccountServer({op.system.public: op.system_jwt, key.public: op.account(key, {"disk_storage": -1, "streams": -1})})
         self.addCleanup(web.close)
         trust = f'operator: {op.jwt}\nsystem_account: {op.system.public}\nresolver: URL("{web.url}")\n'
         single, backups = self.start(trust), os.path.join(self.folder(), "backups")
         a = TokenAsker(self, single, key)
-        for name in "ST":  # the meta leader chooses another node for at least one
+        for name in "STU":
             self.assertNotIn("error", a.api(f"STREAM.CREATE.{name}", {"name": name}))
         command(single, "backup", backups)
-        lines = command(self.form(ON + trust)[0].server, "restore", backups)
-        self.assertEqual(set(texts(lines, "restored")), {f"{key.public} {name}" for name in "ST"})
+        nodes = self.form(ON + trust)
+        via, last_served = nodes[0], web.count(key.public) + 1
+        web.moved = lambda path: "/missing" if path.endswith(key.public) and web.count(key.public) > last_served else None
+        a = TokenAsker(self, via.server, key)
+        wait_until(lambda: web.count(key.public) >= last_served + 2, "a failed fetch of each other node")
+
+        def leaders_after_restore() -> list[str]:
+            self.assertEqual(set(texts(command(via.server, "restore", backups), "restored")), {f"{key.public} {name}" for name in "STU"})
+            return sorted(a.api(f"STREAM.INFO.{name}")["cluster"]["leader"] for name in "STU")
+
+        self.assertEqual(leaders_after_restore(), [via.name] * 3)
+        for name in "STU":
+            self.assertNotIn("error", a.api(f"STREAM.DELETE.{name}"))
+        web.moved = lambda path: None
+        self.assertEqual(leaders_after_restore(), [node.name for node in nodes])
 
     def test_claims_that_take_jetstream_away_and_give_it_back(self) -> None:
         op, key = Operator(), Key(ACCOUNT)

@@ -112,6 +112,9 @@ public:
   void confirm_own_removal();
   /// The node stops.
   void refuse_all();
+  /// Returns whether private subjects of the account do not reach the node, so that requests take
+  /// the system account.
+  bool needs_detour(routing::account& in, raft::node_id node) const;
 
 private:
   struct waiting {
@@ -146,8 +149,6 @@ private:
   /// Those that other nodes have not answered by then.
   void refuse_late(nanos now) const;
   void refuse_passed(const api_request_ptr& request) const;
-  /// Private subjects of the account do not reach it: requests take the system account.
-  bool needs_detour(routing::account& in, raft::node_id node) const;
   bool try_stream(const routed_ptr& r, const std::shared_ptr<stream_search>& search);
   void give_up_stream(const routed_ptr& r);
   void call_leader(const routed_ptr& r, const std::shared_ptr<const call_body>& call,

@@ -38,15 +38,6 @@ bool is_scaling_without_room(const change_call& call, const call_reply& reply,
          && reply.response == error_response(call.what, lack_of_room(next.storage));
 }
 
-/// The node that is to reserve a restore which the meta leader has placed on `peers`. A node takes
-/// no requests of an account that it has not loaded, so this one then tries in its place.
-raft::node_id receiver_among(const std::vector<raft::node_id>& peers, routing::account& in,
-                             raft::raft_port& port) {
-  if (has_node(peers, port.self())) return port.self();
-  const routing::shard_actor& shard = in.shard(port.home().index());
-  return shard.core().has_interest(forward_subject(peers.front())) ? peers.front() : port.self();
-}
-
 } // namespace
 
 catalog_requests::caller catalog_requests::caller_of(routed_request& r) const {
@@ -297,15 +288,33 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
       return r->respond(reply.response);
     const std::vector<raft::node_id>& peers = reply.streams[0].peers;
     if (migrates && r->route.version == 0) return r->respond(restore_response({})); // a dry run
-    if (!migrates && !ticket)
-      return router_.pass(r, receiver_among(peers, *r->request->account, context_.port),
-                          request_purpose::alone);
     const raft::node_id self = context_.port.self();
+    if (!migrates && !ticket) return pass_restore(r, has_node(peers, self) ? self : peers.front());
     r->route.restore = has_node(peers, self) ? ticket : nullptr;
     if (r->route.restore) restores_.on_granted(sent);
     router_.pass(r, r->route.restore ? self : peers.front(),
                  migrates ? request_purpose::migration : request_purpose::alone);
   });
+}
+
+/// A node takes no requests of an account that it has not loaded, so it is asked to load it. If it
+/// does not, as 0.2.0 or without its resolver, this node tries in its place.
+void catalog_requests::pass_restore(const routed_ptr& r, raft::node_id to) {
+  const raft::node_id self = context_.port.self();
+  const nanos now = context_.now();
+  const nanos until = now + (r->route.deadline - now) / 2; // the rest is for the reservation
+  const auto attempt = [this, r, to, self, until] {
+    routing::account& in = *r->request->account;
+    const bool has_account =
+        to == self
+        || in.shard(context_.port.home().index()).core().has_interest(forward_subject(to));
+    if (!has_account && context_.now() < until && !router_.needs_detour(in, to)) return false;
+    router_.pass(r, has_account ? to : self, request_purpose::alone);
+    return true;
+  };
+  if (attempt()) return;
+  calls_.call(to, report_call{r->account(), {}, false, {}}, until, [](const call_reply&) {});
+  router_.await(r, attempt, [r] { r->refuse(api_errc::cluster_not_avail); });
 }
 
 // Questions.

@@ -58,6 +58,8 @@ private:
   void remove(const routed_ptr& r, const change_call& call, const std::string& response);
   void cancel_change(const routed_ptr& r, const caller& of);
   void restore(const routed_ptr& r, const caller& of);
+  /// Passes a restore to the node `to`, which the meta leader has chosen to reserve it.
+  void pass_restore(const routed_ptr& r, raft::node_id to);
   void list(const routed_ptr& r);
   /// `foreign`: the streams of nats-server during a migration.
   void list_with(const routed_ptr& r, const stream_list_request& asked,
