@@ -49,14 +49,22 @@ int give_tree(int parent, const char* name, uid_t user, gid_t group, int levels)
 
 } // namespace
 
+int give_root_files(int parent, const char* name, uid_t user, gid_t group) {
+  return give_tree(parent, name, user, group, most_store_levels);
+}
+
+std::filesystem::path nearest_existing_folder(std::filesystem::path path) {
+  for (struct stat about{}; !path.empty() && ::stat(path.c_str(), &about) != 0 && errno == ENOENT;)
+    path = path.parent_path();
+  return path.empty() ? "." : path;
+}
+
 store_owner::store_owner(const std::string& store_dir) {
-  std::filesystem::path top = std::filesystem::path{store_dir} / "troupe";
+  const std::filesystem::path existing = nearest_existing_folder(store_dir);
   struct stat about {};
-  while (::stat(top.has_parent_path() ? top.parent_path().c_str() : ".", &about) != 0) {
-    if (errno != ENOENT || !top.has_parent_path()) return;
-    top = top.parent_path();
-  }
-  top_ = top.string();
+  if (::stat(existing.c_str(), &about) != 0) return;
+  const auto missing = (std::filesystem::path{store_dir} / "troupe").lexically_relative(existing);
+  top_ = (existing / *missing.begin()).string();
   // A store that another user has already stays that user's.
   if (struct stat store{}; ::stat(top_.c_str(), &store) == 0 && store.st_uid != 0) about = store;
   user_ = about.st_uid;
@@ -66,7 +74,7 @@ store_owner::store_owner(const std::string& store_dir) {
 result<void> store_owner::hand_over() const {
   if (::geteuid() != 0 || user_ == 0) return {};
   if (struct stat about{}; ::lstat(top_.c_str(), &about) != 0 && errno == ENOENT) return {};
-  const int failure = give_tree(AT_FDCWD, top_.c_str(), user_, group_, most_store_levels);
+  const int failure = give_root_files(AT_FDCWD, top_.c_str(), user_, group_);
   if (failure == 0) return {};
   return error{errc::unavailable, "the files in " + top_ + " cannot be given to the user "
                                       + std::to_string(user_) + ": " + system_error_text(failure)

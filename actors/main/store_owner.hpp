@@ -4,11 +4,19 @@
 
 #include <sys/types.h>
 
+#include <filesystem>
 #include <string>
 
 #include "protocol/result.hpp"
 
 namespace troupe {
+
+/// Gives `name` in the folder `parent`, and all inside it, to the user as far as it belongs to
+/// root. Follows no link, and skips files with several names. Returns 0 or an errno.
+int give_root_files(int parent, const char* name, uid_t user, gid_t group);
+
+/// Returns `path`, or the nearest folder above it if it is missing.
+std::filesystem::path nearest_existing_folder(std::filesystem::path path);
 
 class store_owner {
 public:
