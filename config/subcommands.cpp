@@ -1,6 +1,7 @@
 #include "config/subcommands.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <utility>
@@ -110,11 +111,20 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        "Save all streams of a running server or its cluster",
        "The first run in a directory saves everything, and each later one what is new. Each run "
        "can be restored. A directory is encrypted from its first run on, or not at all.\n"
-       "Exit code: 0 all are saved and compared, 1 some are not, 2 wrong use.\n",
+       "A failed run is a problem in `troupe status` until a run to that directory succeeds. Root "
+       "writes as the directory's owner.\n"
+       "Exit code: 0 all are saved and compared, 1 some are not, 2 wrong use.\n"
+       "With --list: 0 all runs are listed, 1 there is none or one is unreadable.\n"
+       "With --verify: 0 the run has all its streams intact, 1 it has not.\n",
        {json, timeout, account, stream,
         flag("--keep", "<number>",
              "Keep so many complete runs, and free older ones (default: all)"),
-        flag("--key-file", "<file>", "Encrypt with this key, from `openssl rand -base64 32`")},
+        flag("--key-file", "<file>", "Encrypt with this key, from `openssl rand -base64 32`"),
+        flag("--list", "", "List the directory's runs instead; needs no server"),
+        flag("--verify", "", "Read and check all files of a run instead; needs no server"),
+        flag("--run", "<number>", "With --verify: this run (default: the last)"),
+        flag("--forget", "",
+             "Drop the directory from the server's status instead; deletes no run")},
        ""},
       {"restore",
        "<directory> [<pid>|<pid file>]",
@@ -198,6 +208,19 @@ bool is_among_words(const std::string& word, std::string_view all) {
          && (" " + std::string(all) + " ").find(" " + word + " ") != word.npos;
 }
 
+/// Returns what is wrong with the options of `troupe backup` as a whole.
+std::string check_backup_options(const operator_command& out) {
+  const auto modes = std::ranges::count(std::array{out.list, out.verify, out.forget}, true);
+  if (modes > 1) return "give only one of --list, --verify and --forget";
+  if (modes > 0 && out.keep > 0) return "--keep belongs to a run that saves";
+  if (out.run > 0 && !out.verify) return "--run belongs to --verify";
+  if (out.list && !(out.account.empty() && out.stream.empty()))
+    return "--list takes no --account or --stream";
+  if ((out.list || out.verify) && !out.target.empty())
+    return "unexpected argument " + go_quote(out.target) + ": this needs no server";
+  return {};
+}
+
 /// The arguments that are no flags. Returns what is wrong with them.
 std::string set_command_words(operator_command& out, const subcommand& command,
                               std::span<const std::string> words) {
@@ -238,7 +261,7 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     if (word.empty() || !out.target.empty()) return "unexpected argument " + go_quote(word);
     out.target = word;
   }
-  return out.restore.check(!out.stream.empty());
+  return out.name == "backup" ? check_backup_options(out) : out.restore.check(!out.stream.empty());
 }
 
 /// nullptr: the flag takes a value.
@@ -250,6 +273,9 @@ bool* switch_of(operator_command& out, std::string_view flag) {
   if (flag == "--release") return &out.release;
   if (flag == "--actors") return &out.actors;
   if (flag == "--may-stop") return &out.may_stop;
+  if (flag == "--list") return &out.list;
+  if (flag == "--verify") return &out.verify;
+  if (flag == "--forget") return &out.forget;
   if (flag == "--all") return &out.all;
   if (flag == "--dry-run") return &out.dry_run;
   return flag == "--force" ? &out.force : nullptr;

@@ -49,6 +49,7 @@ struct operator_command {
   std::string config_file, user, token_file;
   bool help = false, json = false, all = false, dry_run = false, force = false;
   bool hang = false, release = false, actors = false, may_stop = false;
+  bool list = false, verify = false, forget = false; // of `backup`, instead of a run
   std::string accepted; // some of `stop_effect_words`, parted by commas
   std::string ca_file, key_file, sort = "pending";
   std::chrono::milliseconds timeout{30'000}, interval{2'000}, wait{0};

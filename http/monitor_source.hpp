@@ -16,6 +16,7 @@
 #include "actors/observe/snapshots.hpp"
 #include "protocol/auth/claims.hpp"
 #include "protocol/result.hpp"
+#include "storage/backup/backup_history.hpp"
 #include "storage/files/sync_meter.hpp"
 
 #include <cstdint>
@@ -75,6 +76,7 @@ struct process_facts {
   uint64_t descriptors_reserved = 0; // for JetStream: no connection gets them
   uint64_t disk_bytes = 0, disk_free_bytes = 0; // of JetStream's directory
   std::optional<uint64_t> last_backup; // see storage/backup/backup_stamp.hpp
+  std::vector<storage::backup_record> backups;
   storage::sync_figures syncs;
   uint64_t log_lines_lost = 0;
   std::vector<certificate_facts> certificates;

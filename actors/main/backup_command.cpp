@@ -5,8 +5,11 @@
 #include <cerrno>
 #include <cstdio>
 #include <ctime>
+#include <filesystem>
 
 #include "actors/jetstream/operator/operator_runs.hpp"
+#include "actors/main/backup_owner.hpp"
+#include "actors/main/backup_watch.hpp"
 #include "actors/main/command_socket.hpp"
 #include "actors/node/node.hpp"
 #include "protocol/rollback.hpp"
@@ -41,30 +44,119 @@ result<std::string> load_backup_key(const std::string& path) {
   return key ? key : unusable(key.error().context);
 }
 
+/// The path is not resolved: it has to be the same whether or not the directory's disk is mounted.
+storage::backup_scope scope_of_backup(const config::operator_command& command) {
+  std::error_code failed;
+  std::filesystem::path path = std::filesystem::absolute(command.directory, failed);
+  if (failed) path = command.directory;
+  path = path.lexically_normal();
+  return {(path.has_filename() ? path : path.parent_path()).string(), command.account,
+          command.stream};
+}
+
+/// Replaces the error of a command that has met root's files by one with the remedy.
+result<bool> explain_owner(const config::operator_command& command, const result<bool>& done) {
+  const result<void> usable = done ? result<void>{} : check_backup_owner(command.directory);
+  return usable ? done : usable.error();
+}
+
+/// One run of `troupe backup`, with what it tells the server.
+class reported_backup {
+public:
+  reported_backup(pid_t pid, const config::operator_command& command,
+                  const jetstream::run_output& out)
+      : pid_(pid), command_(command), out_(out), only_{command.account, command.stream} {}
+
+  result<bool> run(const server_connector& connect) {
+    backup_reporter reporter(pid_, command_.timeout, scope_of_backup(command_));
+    reporter.begin();
+    const std::time_t began = std::time(nullptr);
+    const auto server = connect();
+    result<bool> done = server ? explain_owner(command_, save(**server)) : server.error();
+    const std::string failure = failure_of(done);
+    if (done && *done && !failure.empty()) warn(failure + ", so it does not count as a backup");
+    if (failure.empty() && only_.is_all())
+      if (const auto noted = note(std::to_string(began)); !noted)
+        warn("the server's metrics lack this run: "
+             + (takes_notes_ ? noted.error().context
+                             : "it runs an older release, or does not answer"));
+    if (const auto ok = reporter.end(failure); !ok && failure.empty())
+      warn("the server's status may lack this run: " + ok.error().context);
+    return done;
+  }
+
+private:
+  result<std::string> note(const std::string& text) const {
+    return request_command(std::string(note_backup_command), pid_, command_.timeout, text);
+  }
+
+  void warn(const std::string& text) const { out_.line({"warning", {}, {}, text}); }
+
+  result<bool> save(jetstream::api_client& server) {
+    const auto store = note(only_.is_all() ? whole_run_begins : partial_run_begins);
+    takes_notes_ = static_cast<bool>(store);
+    const auto key = load_backup_key(command_.key_file);
+    if (!key) return key.error();
+    if (key->empty() && store && *store == encrypted_store_answer)
+      warn("the store is encrypted, and this backup is NOT: use --key-file with a new directory");
+    const jetstream::run_output counted{[this](const auto& line) { on_line(line); }, out_.progress};
+    result<bool> done = false;
+    const auto ran = run_as_backup_owner(command_.directory, pid_, [&](const std::string& path) {
+      storage::posix_file_system files;
+      done = jetstream::run_backup(server, {files, path, *key}, only_, counted,
+                                   static_cast<std::uint64_t>(command_.keep));
+    });
+    return ran ? done : ran.error();
+  }
+
+  void on_line(const jetstream::run_line& line) {
+    if (line.event == "failed" && ++failed_ == 1)
+      first_failure_ =
+          line.account + (line.stream.empty() ? "" : " > ") + line.stream + ": " + line.text;
+    for (const auto& [name, number] : line.numbers)
+      if (line.event == "summary" && name == "streams") saved_ = number;
+    out_.line(line);
+  }
+
+  /// Returns why the run is no good backup, or nothing if it is one.
+  std::string failure_of(const result<bool>& done) const {
+    if (!done) return done.error().context;
+    if (*done) return saved_ == 0 ? "the run found no stream" : "";
+    return "the run could not save "
+           + (failed_ > 1 ? std::to_string(failed_) + " streams, such as " : "") + first_failure_;
+  }
+
+  const pid_t pid_;
+  const config::operator_command& command_;
+  const jetstream::run_output& out_;
+  const jetstream::stream_choice only_;
+  bool takes_notes_ = false;
+  std::uint64_t saved_ = 0, failed_ = 0;
+  std::string first_failure_;
+};
+
 } // namespace
 
-result<bool> run_backup_command(jetstream::api_client& server, pid_t pid,
+result<bool> run_backup_command(const server_connector& connect, pid_t pid,
                                 const config::operator_command& command,
                                 const jetstream::run_output& out) {
-  const auto note = [&](const std::string& text) {
-    return request_command(std::string(note_backup_command), pid, command.timeout, text);
-  };
-  const auto warn = [&](const std::string& text) { out.line({"warning", {}, {}, text}); };
-  const jetstream::stream_choice only{command.account, command.stream};
-  const std::time_t began = std::time(nullptr);
-  const auto store = note(only.is_all() ? whole_run_begins : partial_run_begins);
+  return reported_backup(pid, command, out).run(connect);
+}
+
+result<bool> run_list_command(const config::operator_command& command,
+                              const jetstream::run_output& out) {
   const auto key = load_backup_key(command.key_file);
   if (!key) return key.error();
-  if (key->empty() && store && *store == encrypted_store_answer)
-    warn("the store is encrypted, and this backup is NOT: use --key-file with a new directory");
-  storage::posix_file_system files;
-  auto done = jetstream::run_backup(server, {files, command.directory, *key}, only, out,
-                                    static_cast<std::uint64_t>(command.keep));
-  if (!done || !*done || !only.is_all()) return done;
-  if (const auto noted = note(std::to_string(began)); !noted)
-    warn("the server's metrics lack this run: "
-         + (store ? noted.error().context : "it runs an older release, or does not answer"));
-  return done;
+  storage::posix_file_system files(storage::file_access::read_only);
+  return explain_owner(command, jetstream::list_backup_runs({files, command.directory, *key}, out));
+}
+
+result<bool> run_forget_command(pid_t pid, const config::operator_command& command,
+                                const jetstream::run_output& out) {
+  const storage::backup_scope scope = scope_of_backup(command);
+  if (auto ok = backup_reporter(pid, command.timeout, scope).forget(); !ok) return ok.error();
+  out.line({"summary", {}, {}, "The server no longer reports these backups to " + scope.directory});
+  return true;
 }
 
 result<bool> run_restore_command(jetstream::api_client* server,
@@ -81,9 +173,10 @@ result<bool> run_restore_command(jetstream::api_client* server,
   if (flags.no_placement || flags.has_placement())
     changes.placement = stream_placement{flags.cluster, flags.tags, {}};
   storage::posix_file_system files(storage::file_access::read_only);
-  return jetstream::run_restore(
-      server, {files, command.directory, *key},
-      {{command.account, command.stream}, static_cast<std::uint64_t>(command.run), changes}, out);
+  const jetstream::restore_wishes wishes{
+      {command.account, command.stream}, static_cast<std::uint64_t>(command.run), changes};
+  return explain_owner(
+      command, jetstream::run_restore(server, {files, command.directory, *key}, wishes, out));
 }
 
 result<std::string> answer_backup_note(const node& server, const std::string& note) {

@@ -58,9 +58,11 @@ void audit_command(int fd, const command_listener::command& command, const std::
 
 result<std::string> run_command(int fd, const command_listener::command& command) {
   constexpr int patience_ms = 2000;
-  if (!command.is_cluster_order) audit_command(fd, command, {});
-  if (command.adopt) return command.adopt(fd);
-  if (!command.is_cluster_order) return command.run({});
+  const auto run = [&](const std::string& argument) {
+    audit_command(fd, command, argument);
+    return command.adopt ? command.adopt(fd, argument) : command.run(argument);
+  };
+  if (!command.is_cluster_order) return run({});
   std::string argument(command.longest_argument + 1, '\0');
   pollfd waiting{fd, POLLIN, 0};
   ::poll(&waiting, 1, patience_ms);
@@ -68,8 +70,7 @@ result<std::string> run_command(int fd, const command_listener::command& command
   if (size <= 0 || size == std::ssize(argument))
     return error{errc::malformed, "the argument is missing or too long"};
   argument.resize(static_cast<size_t>(size));
-  audit_command(fd, command, argument);
-  return command.run(argument);
+  return run(argument);
 }
 
 void answer_command(int fd, const command_listener::command& command) {
@@ -160,6 +161,7 @@ result<std::string> ask_by(int fd, const std::string& name, pid_t server,
     return failed(
         std::string(" is not a Troupe server that is ready. Run this in the server's container")
         + (name == "reload" ? "; for nats-server or an older Troupe use --signal reload" : "")
+        + (name == "report the backup" ? "; Troupe 0.2.0 keeps no record of backups" : "")
         + (name == "upgrade" ? "; Troupe 0.1.0 lacks this command, so upgrade that server first"
                              : ""));
   if (!argument.empty()) ::send(fd, argument.data(), argument.size(), MSG_NOSIGNAL);
@@ -185,9 +187,10 @@ result<std::string> request_command(const std::string& name, pid_t server,
   return ask_by(fd, name, server, timeout, argument);
 }
 
-result<int> open_command(const std::string& name, pid_t server, std::chrono::milliseconds timeout) {
+result<int> open_command(const std::string& name, pid_t server, std::chrono::milliseconds timeout,
+                         std::string_view argument) {
   const int fd = command_socket();
-  const result<std::string> answer = ask_by(fd, name, server, timeout, {});
+  const result<std::string> answer = ask_by(fd, name, server, timeout, argument);
   if (answer) return fd;
   ::close(fd);
   return answer.error();

@@ -37,7 +37,7 @@ public:
     bool is_cluster_order = false;
     size_t longest_argument = 1023;
     /// Instead of `run`: it may keep a copy of the socket, and use that behind the answer.
-    std::function<result<std::string>(int fd)> adopt{};
+    std::function<result<std::string>(int fd, const std::string& argument)> adopt{};
     /// The argument as the audit log shows it. Nothing: it only asks for progress.
     std::function<std::optional<std::string>(const std::string& argument)> audited{};
   };
@@ -62,6 +62,7 @@ result<std::string> request_command(const std::string& name, pid_t server,
                                     std::chrono::milliseconds timeout,
                                     std::string_view argument = {});
 /// For a command that adopts its socket: the descriptor, which the caller owns.
-result<int> open_command(const std::string& name, pid_t server, std::chrono::milliseconds timeout);
+result<int> open_command(const std::string& name, pid_t server, std::chrono::milliseconds timeout,
+                         std::string_view argument = {});
 
 } // namespace troupe

@@ -273,9 +273,17 @@ void monitor_bridge::note_certificates(const config::server_options& options) {
   certificates_ = std::move(read);
 }
 
-http::process_facts monitor_bridge::process() {
+std::string monitor_bridge::store_directory() const {
   const auto streams = node_.streams({});
-  http::process_facts facts = survey_.take(streams && *streams ? (*streams)->directory : "");
+  return streams && *streams ? (*streams)->directory : "";
+}
+
+result<std::string> monitor_bridge::take_backup_report(int fd, const std::string& report) {
+  return survey_.backups().take_report(store_directory(), fd, report);
+}
+
+http::process_facts monitor_bridge::process() {
+  http::process_facts facts = survey_.take(store_directory());
   facts.operators = decode_operator_jwts(node_.context().policy()->options->operators.jwts);
   std::lock_guard lock(mutex_);
   facts.certificates = certificates_;

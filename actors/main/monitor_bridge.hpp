@@ -45,10 +45,15 @@ public:
   /// When these options take effect. Any thread.
   void note_certificates(const config::server_options& options);
   void set_monitor_port(int port) { monitor_port_ = port; }
+  /// Passes a report of `troupe backup` to `backup_watch`. Waits for the disk.
+  result<std::string> take_backup_report(int fd, const std::string& report);
   /// A request made the monitor throw: for /actorz. Any thread.
   void note_failure(const std::string& why);
 
 private:
+  /// Returns the folder of the store, or nothing if JetStream is off or does not answer.
+  std::string store_directory() const;
+
   /// As `ask_system`, on the first of the subjects that has responders.
   void ask_first(const std::vector<std::string>& subjects, const std::string& body,
                  std::chrono::nanoseconds timeout, const reply_handler& then);

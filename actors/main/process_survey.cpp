@@ -41,7 +41,7 @@ std::chrono::sys_seconds earliest_expiry(const std::vector<x509_ptr>& chain) {
   return earliest;
 }
 
-http::process_facts probe_disk(const std::string& store_directory) {
+http::process_facts probe_disk(const std::string& store_directory, backup_watch& backups) {
   http::process_facts out;
   if (struct statvfs disk{}; ::statvfs(store_directory.c_str(), &disk) == 0) {
     out.disk_bytes = uint64_t{disk.f_blocks} * disk.f_frsize;
@@ -49,6 +49,7 @@ http::process_facts probe_disk(const std::string& store_directory) {
   }
   storage::posix_file_system files(storage::file_access::read_only);
   out.last_backup = storage::read_backup_stamp(files, store_directory);
+  out.backups = backups.records(store_directory);
   return out;
 }
 
@@ -89,7 +90,7 @@ http::process_facts process_survey::disk_facts(const std::string& store_director
   const auto answer = std::make_shared<std::promise<result<http::process_facts>>>();
   probe_ = answer->get_future();
   lane_.run({{},
-             [answer, store_directory] { answer->set_value(probe_disk(store_directory)); },
+             [=, this] { answer->set_value(probe_disk(store_directory, backups_)); },
              [answer](const error& why) { answer->set_value(why); }});
   has_ended(std::chrono::seconds(1));
   return latest_;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/main/backup_watch.hpp"
 #include "actors/workers/work_lane.hpp"
 #include "config/options.hpp"
 #include "http/monitor_source.hpp"
@@ -22,6 +23,7 @@ public:
   /// Returns all facts but the certificates. If the disk takes over a second, its figures are the
   /// last known ones. `store_directory` is empty without JetStream.
   http::process_facts take(const std::string& store_directory);
+  backup_watch& backups() { return backups_; }
 
 private:
   http::process_facts disk_facts(const std::string& store_directory);
@@ -29,6 +31,7 @@ private:
   std::mutex mutex_; // of the next two
   std::future<result<http::process_facts>> probe_;
   http::process_facts latest_;
+  backup_watch backups_;
   work_lane lane_{"disk-probe"};
 };
 

@@ -201,8 +201,11 @@ void process_windows::start_background() {
     return node_.mqtt().remove_session(names.substr(0, end), names.substr(std::min(end + 1, names.size())));
   };
   const auto migrate = [this](const std::string& argument) { return answer_migrate(node_, argument); };
-  const auto adopt = [this](int fd) { return adopt_stream_command(node_, fd); };
+  const auto adopt = [this](int fd, const std::string&) { return adopt_stream_command(node_, fd); };
   const auto note = [this](const std::string& text) { return answer_backup_note(node_, text); };
+  const auto report = [this](int fd, const std::string& text) {
+    return bridge_.take_backup_report(fd, text);
+  };
   const auto fail_one = [this](const std::string& argument) {
     return answer_fail(argument, [this] {
       const std::lock_guard lock(mutex_);
@@ -218,6 +221,7 @@ void process_windows::start_background() {
        {"upgrade", upgrade, true},
        {.name = "migrate", .run = migrate, .is_cluster_order = true, .audited = audited_migrate},
        {std::string(note_backup_command), note, true},
+       {std::string(report_backup_command), {}, true, max_backup_report_bytes, report, audited_backup_report},
        {.name = std::string(operator_bus_command), .run = {}, .adopt = adopt},
        {std::string(delete_session_command), remove, true, account_and_client_id_max}};
   const command_listener::command fail{"fail", fail_one, true};

@@ -27,6 +27,10 @@ std::string run_line_text(const jetstream::run_line& line, bool as_json) {
     w.member_if("account", line.account);
     w.member_if("stream", line.stream);
     w.member("text", line.text);
+    for (const auto& [name, number] : line.numbers)
+      w.member(name, number);
+    for (const auto& [name, word] : line.words)
+      w.member(name, word);
     w.end_object();
     return out;
   }
@@ -39,16 +43,34 @@ std::string run_line_text(const jetstream::run_line& line, bool as_json) {
   return http::printable(out + line.text);
 }
 
-result<bool> run_with(jetstream::api_client* server, pid_t pid,
-                      const config::operator_command& command, const jetstream::run_output& out) {
-  if (command.name == "redrive")
-    return jetstream::run_redrive(*server,
-                                  {command.account, command.stream, command.subject,
-                                   static_cast<std::uint64_t>(command.count), command.dry_run,
-                                   command.origin, command.force},
-                                  out);
-  if (command.name == "backup") return run_backup_command(*server, pid, command, out);
-  return run_restore_command(server, command, out);
+result<bool> run_with(const config::operator_command& command,
+                      const std::function<result<pid_t>()>& find_server,
+                      const jetstream::run_output& out) {
+  if (command.list) return run_list_command(command, out);
+  if (command.verify || (command.name == "restore" && command.dry_run))
+    return run_restore_command(nullptr, command, out);
+  const result<pid_t> pid = find_server();
+  if (!pid) return pid.error();
+  if (command.forget) return run_forget_command(*pid, command, out);
+  std::optional<jetstream::api_client> client;
+  const auto connect = [&]() -> result<jetstream::api_client*> {
+    const auto fd = open_command(std::string(operator_bus_command), *pid, command.timeout);
+    if (!fd) return fd.error();
+    client.emplace(jetstream::make_socket_port(*fd), command.timeout);
+    client->bus().on_exposure([&out](std::string text) {
+      out.line({"warning", {}, {}, std::move(text)});
+    });
+    return &*client;
+  };
+  if (command.name == "backup") return run_backup_command(connect, *pid, command, out);
+  const auto server = connect();
+  if (!server) return server.error();
+  if (command.name == "restore") return run_restore_command(*server, command, out);
+  return jetstream::run_redrive(**server,
+                                {command.account, command.stream, command.subject,
+                                 static_cast<std::uint64_t>(command.count), command.dry_run,
+                                 command.origin, command.force},
+                                out);
 }
 
 result<std::vector<std::string>> accounts_with_streams(const node& server) {
@@ -79,15 +101,6 @@ bool is_stream_command(std::string_view name) {
 
 result<int> run_stream_command(const config::operator_command& command,
                                const std::function<result<pid_t>()>& find_server) {
-  std::optional<jetstream::api_client> server;
-  result<pid_t> pid = 0;
-  if (command.name != "restore" || !command.dry_run) {
-    pid = find_server();
-    const auto fd =
-        pid ? open_command(std::string(operator_bus_command), *pid, command.timeout) : pid.error();
-    if (!fd) return fd.error();
-    server.emplace(jetstream::make_socket_port(*fd), command.timeout);
-  }
   progress_line progress;
   std::chrono::steady_clock::time_point shows_at;
   const auto print = [&](const jetstream::run_line& line) {
@@ -95,10 +108,6 @@ result<int> run_stream_command(const config::operator_command& command,
     std::puts(run_line_text(line, command.json).c_str());
     std::fflush(stdout);
   };
-  if (server)
-    server->bus().on_exposure([&](std::string text) {
-      print({"warning", {}, {}, std::move(text)});
-    });
   const auto show = [&](const std::function<std::string()>& text) {
     const auto now = std::chrono::steady_clock::now();
     if (command.json || now < shows_at) return;
@@ -106,7 +115,7 @@ result<int> run_stream_command(const config::operator_command& command,
     progress.clear();
     progress.show(http::printable(text()));
   };
-  const result<bool> done = run_with(server ? &*server : nullptr, *pid, command, {print, show});
+  const result<bool> done = run_with(command, find_server, {print, show});
   progress.clear();
   if (!done) return done.error();
   return *done ? 0 : 1;

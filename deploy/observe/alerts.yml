@@ -353,6 +353,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: An operator JWT expires within 14 days"
           runbook_url: docs/troubleshooting.md#operator_expiring
+      - alert: TroupeBackupFailed
+        expr: troupe_problems{kind="backup_failed"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A backup has failed"
+          runbook_url: docs/troubleshooting.md#backup_failed
       - alert: TroupeTemporaryStore
         expr: troupe_problems{kind="temporary_store"} > 0
         for: 0m

@@ -22,3 +22,16 @@ tests:
             exp_annotations:
               summary: "failing: There is no good backup of the last 25 hours"
               runbook_url: docs/guides/backup.md#the-age-of-the-last-backup
+  - name: a failed run raises an alert at once, and a good one ends it
+    interval: 1h
+    input_series:
+      - {series: 'troupe_problems{kind="backup_failed", instance="a"}', values: 0 1 0}
+    alert_rule_test:
+      - alertname: TroupeBackupFailed
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: {kind: backup_failed, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a: A backup has failed"
+              runbook_url: docs/troubleshooting.md#backup_failed
+      - {alertname: TroupeBackupFailed, eval_time: 2h}

@@ -142,6 +142,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"operator_expiring", "warning", "",
      "Renew the JWT with `nsc edit operator --expiry` in time, put it into the configuration, then "
      "run `troupe reload`."},
+    {"backup_failed", "warning", "",
+     "Remove the cause and run the backup again. If the directory is no longer used, run `troupe "
+     "backup DIR --forget`."},
     {"temporary_store", "warning", "",
      "Save the streams with `troupe backup`, set `store_dir` to a lasting folder or volume, "
      "restart, and run `troupe restore`."},

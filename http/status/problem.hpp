@@ -62,6 +62,7 @@ enum class problem_kind : uint8_t {
   tls_failed,
   certificate_expiring,
   operator_expiring,
+  backup_failed,
   temporary_store,
   storage_low,
   disk_slow,

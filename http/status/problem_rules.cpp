@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "http/render.hpp"
+#include "http/status/backup_status.hpp"
 #include "http/status/lane_status.hpp"
 #include "http/status/replica_rules.hpp"
 #include "http/status/store_rules.hpp"
@@ -83,6 +84,7 @@ public:
     if (node_.jetstream) check_jetstream(*node_.jetstream);
     find_lane_problems(node_.process.lanes, node_.at, found_);
     find_store_problems(node_, found_);
+    find_backup_problems(node_, found_);
     find_replica_problems(node_, found_);
     return std::move(found_);
   }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "http/render.hpp"
+#include "http/status/backup_status.hpp"
 #include "http/status/migration_status.hpp"
 #include "http/status/problem.hpp"
 #include "protocol/auth/post_quantum.hpp"
@@ -115,7 +116,7 @@ std::string figures_text(json_value s) {
       count_at(s, "/slow_consumers", "slow consumer"), s.at("/cpu").amount(), bytes_at(s, "/mem"),
       whole_at(s, "/descriptors"), whole_at(s, "/max_descriptors"));
   if (const json_value js = s["jetstream"]; js.exists()) out += jetstream_text(js);
-  return out + migration_status_text(s["migration"])
+  return out + backup_status_text(s) + migration_status_text(s["migration"])
          + fmt::format("Traffic    in {}, {}; out {}, {}\n", count_at(s, "/in_msgs", "message"),
                        bytes_at(s, "/in_bytes"), count_at(s, "/out_msgs", "message"),
                        bytes_at(s, "/out_bytes"));

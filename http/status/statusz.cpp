@@ -7,6 +7,7 @@
 #include "config/version.hpp"
 #include "http/endpoints/actorz.hpp"
 #include "http/render.hpp"
+#include "http/status/backup_status.hpp"
 #include "http/status/dashboard_address.hpp"
 #include "http/status/migration_status.hpp"
 #include "protocol/json/value.hpp"
@@ -276,6 +277,7 @@ std::string render_statusz(const statusz_options& options, const statusz_view& v
     write_problems(w, view.status, view.now);
     write_status_figures(w, view);
     if (options.busy) write_busy(w, view.busy);
+    write_backup_status(w, view);
     write_migration_status(w, view.status.evidence, view.peer_answers);
     if (options.links) write_status_links(w, view);
     if (options.peers) write_status_peers(w, view);

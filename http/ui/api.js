@@ -15,11 +15,14 @@ import { codeOf, send, textOf } from "./session.js";
  * @typedef {{name: string, release?: string, level?: number, up: boolean}} Member
  * @typedef {{level: number, members: Member[],
  *   upgrade?: {level: number, enables: string[], obstacle?: string}}} Releases
+ * @typedef {{last_good?: string, age?: string}} GoodRun
+ * @typedef {GoodRun & {server?: string, failed_on: string[],
+ *   directories: (GoodRun & {directory: string, account?: string, stream?: string, state: string})[]}} Backups
  * @typedef {Figures & {server_id: string, server_name: string, status: string, cluster?: string, version: string,
  *   compatible_version: string, now: string, start: string, uptime: string, host: string, port: number,
  *   auth_required: boolean, tls: boolean, lame_duck: boolean, system_account: string, cores: number,
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
- *   peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string, longest_turn_actor?: ActorName,
+ *   peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string, longest_turn_actor?: ActorName, backup?: Backups,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
  *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string,
  *   cluster?: {meta_leader?: string, servers: number, servers_down: number}, releases?: Releases}}} Status

@@ -2,7 +2,7 @@
 import { chartSection } from "./chart.js";
 import * as columns from "./columns.js";
 import { copyable, el, facts, note } from "./dom.js";
-import { bytes, count, duration, moment, percent, whole, takenBy } from "./format.js";
+import { bytes, count, duration, moment, percent, shortKey, whole, takenBy } from "./format.js";
 import { fillGaps, samples } from "./history.js";
 import { connections } from "./lists.js";
 import { allProblems } from "./problems.js";
@@ -76,6 +76,21 @@ function pendingUpgrade(group) {
     table(columns.members, group.members));
 }
 
+/** @param {import("./api.js").GoodRun} run */
+const goodRun = ({ last_good: time, age }) => (time ? `${moment(time)} (${duration(age)} ago)` : "none");
+
+/** @param {Status} status */
+function backups({ backup, cluster }) {
+  if (!backup) return "";
+  const where = cluster && backup.server ? ` on ${shortKey(backup.server)}` : "";
+  const directories = backup.directories.map((one) =>
+    [one.directory, one.account && `account ${shortKey(one.account)}`, one.stream && `stream ${one.stream}`].filter(Boolean).join(", ")
+    + `: ${one.state}; last good run ${goodRun(one)}`);
+  return el("section", { id: "backups" }, el("h2", {}, "Backups"),
+    facts([["Last good run", goodRun(backup) + where], ["Failed on", cluster && backup.failed_on.map(shortKey).join(", ")],
+      ["Directories", directories.join("\n")]]));
+}
+
 /** The meta group remembers the release of a member that is down. @param {Status} status */
 const withReleases = (status) => [{ ...status, release: status.version }, ...status.peers.map((peer) =>
   ({ ...peer, release: peer.release ?? status.jetstream?.releases?.members.find((m) => m.name === peer.server_name)?.release }))];
@@ -96,6 +111,7 @@ const summary = ({ view, status, params }) => [
   status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, withSums(withReleases(status))),
     status.peers.length > 0 && note("A message between two servers counts on both."), metaGroup(status.jetstream?.cluster, status.jetstream?.releases)) : "",
   pendingUpgrade(status.jetstream?.releases),
+  backups(status),
   charts({ view, params, status }),
   el("h2", {}, "Server"),
   facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],

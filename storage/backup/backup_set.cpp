@@ -108,6 +108,10 @@ std::string backup_set::path_of(const backup_part& part) const {
   return folder_of(part.run) + "/" + std::to_string(part.number) + part_suffix();
 }
 
+bool backup_set::is_own_entry(std::string_view name) {
+  return name == backup_lock_name || file_number(name, run_suffix) != 0;
+}
+
 data_key_ptr backup_set::key_for(const std::string& salt) const {
   if (!is_encrypted()) return nullptr;
   return std::make_shared<const data_key>(key_ + " " + salt, cipher_kind::chacha);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "protocol/result.hpp"
@@ -65,6 +66,9 @@ public:
   std::string manifest_of(std::uint64_t run) const { return folder_of(run) + "/manifest.json"; }
   std::string path_of(const backup_part& part) const;
   const char* part_suffix() const { return is_encrypted() ? ".sealed" : ".s2"; }
+
+  /// Returns whether an entry of the directory with this name is the lock or a run.
+  static bool is_own_entry(std::string_view name);
 
   bool is_encrypted() const { return !key_.empty(); }
   /// nullptr without encryption.

@@ -8,8 +8,9 @@ import shutil
 import subprocess
 import time
 import unittest
+from typing import Any
 
-from harness import Server, wait_until
+from harness import Server, run_binary, wait_until
 from harness.backup_case import ACCOUNTS, BackupCase
 from harness.commands import command, texts
 from harness.consumers import Reader, seqs
@@ -78,13 +79,80 @@ class Sets(BackupCase):
             self.restore(None, "--dry-run", *key)
             shutil.rmtree(self.to)
 
+    def offline(self, *args: str, code: int = 0) -> list[Any]:
+        return command(None, "backup", str(self.to), *args, code=code)
+
+    def test_the_runs_are_listed_without_a_server(self) -> None:
+        self.assertIn("no such file", self.offline("--list", code=1)[0]["error"])
+        self.assertFalse(self.to.exists())
+        for key in (), self.key():
+            server, a = self.single()
+            self.backup(server, *key)
+            a.create("S", subjects=["s.>"])
+            a.consumer()
+            self.fill(a, 3)
+            saved, summary = command(server, "backup", str(self.to), *key)
+            self.assertEqual((saved["messages"], saved["new_messages"], saved["consumers"], summary["run"]), (3, 3, 1, 2))
+            self.fill(a, 2)
+            self.backup(server, "--stream", "S", *key)
+            self.fill(a, 2, 50_000)
+            self.assertIn("1 FAILED", self.backup_of_small_files(server, *key))
+            server.kill()
+            (self.to / "5.run").mkdir()
+            runs = self.offline("--list", *key)
+            self.assertEqual([[run.get(name) for name in ("run", "state", "streams", "messages", "consumers", "failed")] for run in runs],
+                             [[1, "empty", 0, 0, 0, 0], [2, "complete", 1, 3, 1, 0], [3, "partial", 1, 5, 1, 0], [4, "failed", 1, 5, 1, 1],
+                              [5, "unfinished", None, None, None, None]])
+            sizes = [next(self.to.glob(f"{run}.run/1.s*")).stat().st_size for run in (2, 3)]
+            self.assertEqual((summary["written_bytes"], runs[2]["written_bytes"], runs[2]["bytes"]), (sizes[0], sizes[1], sum(sizes)))
+            self.assertIn(f"\nRun 2 of {runs[1]['time']}: complete; 1 stream, 3 messages, ", run_binary("backup", self.to, "--list", *key).stdout.decode())
+            (self.to / "1.run/manifest.json").unlink()  # as --keep frees it
+            (self.to / "2.run/manifest.json").write_text("{")
+            self.assertEqual([run["state"] for run in self.offline("--list", *key, code=1)], ["unreadable", "partial", "failed", "unfinished"])
+            (refusal,) = self.offline("--list", *(() if key else self.key()), code=1)
+            self.assertIn("--key-file", refusal["error"])
+            shutil.rmtree(self.to)
+
+    def test_a_run_is_verified_without_a_server(self) -> None:
+        for key in (), self.key():
+            server, a = self.single()
+            a.create("S", subjects=["s.>"])
+            for _ in range(2):
+                self.fill(a, 3, 200_000)
+                self.backup(server, *key)
+            server.kill()
+            line, summary = self.offline("--verify", *key)
+            self.assertEqual((line["messages"], summary["run"], summary["streams"], summary["failed"]), (6, 2, 1, 0))
+            for run in 1, 2:
+                part = next(self.to.glob(f"{run}.run/1.s*"))
+                own = part.read_bytes()
+                for bad in None, b"", own[:-1], own[:1000] + bytes([own[1000] ^ 1]) + own[1001:]:
+                    part.unlink()
+                    if bad is not None:
+                        part.write_bytes(bad)
+                    self.assertIn(str(part), texts(self.offline("--verify", *key, code=1), "failed")["A S"])
+                    self.offline("--verify", "--run", "1", *key, code=2 - run)
+                    part.write_bytes(own)
+            (self.to / "2.run/manifest.json").unlink()
+            self.assertIn("run 2 has no manifest", self.offline("--verify", *key)[0]["text"])
+            self.offline("--verify", "--run", "2", *key, code=1)
+            shutil.rmtree(self.to)
+
+    def test_options_that_do_not_go_together(self) -> None:
+        for wrong in ("--list --verify", "--verify --forget", "--run 1", "--list --run 1", "--verify --keep 1", "--list --stream S", "--list 1"):
+            self.assertEqual(run_binary("backup", self.to, *wrong.split()).returncode, 2, wrong)
+        self.assertEqual(run_binary("backup", "list", str(self.single()[0].pid), cwd=self.to.parent).returncode, 0)
+        self.assertTrue((self.to.parent / "list/1.run/manifest.json").exists())
+
     def test_a_plain_backup_of_an_encrypted_store_warns(self) -> None:
         def warnings(server: Server, *args: str) -> list[str]:
             return [line["text"] for line in command(server, "backup", self.folder(), *args) if line["event"] == "warning"]
 
-        server = self.start(ACCOUNTS + "jetstream { key: secret }\n")
+        server, (plain, a) = self.start(ACCOUNTS + "jetstream { key: secret }\n"), self.single()
+        for one in Caller(self, server), a:
+            one.create("S")
         self.assertIn("this backup is NOT", warnings(server)[0])
-        self.assertEqual(warnings(server, *self.key()) + warnings(self.single()[0]), [])
+        self.assertEqual(warnings(server, *self.key()) + warnings(plain), [])
 
     def test_keep_bounds_a_bucket_with_a_key_that_never_changes(self) -> None:
         server, a = self.single()
@@ -179,9 +247,7 @@ class Sets(BackupCase):
         self.backup(via.server, "--account", "A")
         self.assertFalse(has_sample(via.server, TIME))
         Caller(self, via.server).store("lone.a", os.urandom(50_000).hex())
-        limited = ["sh", "-c", 'trap "" XFSZ; ulimit -f 20; exec "$@"', "sh", server_binary()]
-        failed = subprocess.run([*limited, "backup", self.to, str(via.server.process.pid)], capture_output=True, text=True, check=False)
-        self.assertIn("1 FAILED", failed.stdout)
+        self.assertIn("1 FAILED", self.backup_of_small_files(via.server))
         self.assertEqual((metric(via.server, TIME), has_sample(via.server, AGE)), (0, False))
         began = int(time.time())
         self.backup(via.server)

@@ -51,9 +51,16 @@ public:
     if (auto ok = set_.commit(run_, manifest); !ok) return ok.error();
     std::string text = "Run " + std::to_string(run_) + ": "
                        + observe::format_count(saved_.size(), "stream") + " saved and compared, "
-                       + observe::format_bytes(bytes_) + " written";
+                       + observe::format_bytes(static_cast<double>(bytes_)) + " written";
     if (failed_ > 0) text += "; " + std::to_string(failed_) + " FAILED";
-    out_.line({"summary", {}, {}, std::move(text)});
+    out_.line({"summary",
+               {},
+               {},
+               std::move(text),
+               {{"run", run_},
+                {"streams", saved_.size()},
+                {"failed", failed_},
+                {"written_bytes", bytes_}}});
     return failed_ == 0;
   }
 
@@ -109,11 +116,16 @@ private:
         download_stream(server_, set_, {account, name, find(id), run_, parts_, merges_}, out_);
     if (!got) return got.error();
     saved_.insert(id);
-    bytes_ += static_cast<double>(got->saved.parts.back().bytes);
-    out_.line({"saved", account, name,
+    bytes_ += got->saved.parts.back().bytes;
+    out_.line({"saved",
+               account,
+               name,
                observe::format_count(got->saved.messages, "message") + ", "
                    + std::to_string(got->new_messages) + " of them new; "
-                   + observe::format_count(got->saved.consumers, "consumer")});
+                   + observe::format_count(got->saved.consumers, "consumer"),
+               {{"messages", got->saved.messages},
+                {"new_messages", got->new_messages},
+                {"consumers", got->saved.consumers}}});
     streams_[id] = std::move(got->saved);
     return {};
   }
@@ -127,8 +139,7 @@ private:
   std::vector<storage::unsaved_stream> unsaved_;
   stream_choice only_;
   std::set<account_stream> saved_;
-  std::uint64_t parts_ = 0, failed_ = 0;
-  double bytes_ = 0;
+  std::uint64_t parts_ = 0, failed_ = 0, bytes_ = 0;
 };
 
 result<storage::freed_runs> free_and_tell(const storage::backup_set& set, std::uint64_t keep,
@@ -139,7 +150,8 @@ result<storage::freed_runs> free_and_tell(const storage::backup_set& set, std::u
               {},
               {},
               "Freed " + observe::format_count(freed->runs, "old run") + ", "
-                  + observe::format_bytes(static_cast<double>(freed->bytes))});
+                  + observe::format_bytes(static_cast<double>(freed->bytes)),
+              {{"runs", freed->runs}, {"bytes", freed->bytes}}});
   return freed;
 }
 

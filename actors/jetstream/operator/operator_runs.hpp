@@ -8,6 +8,8 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "actors/jetstream/operator/api_client.hpp"
 #include "actors/jetstream/operator/redrive_port.hpp"
@@ -19,6 +21,9 @@ namespace troupe::jetstream {
 struct run_line {
   std::string_view event; // "saved", "failed", "summary", ...
   std::string account, stream, text;
+  /// The values in `text`, by their names in the output of `--json`.
+  std::vector<std::pair<std::string_view, std::uint64_t>> numbers{};
+  std::vector<std::pair<std::string_view, std::string>> words{};
 };
 
 struct run_output {
@@ -46,6 +51,10 @@ struct stream_choice {
 /// `keep`: as of `storage::free_old_runs`; 0: all runs stay.
 result<bool> run_backup(api_client& server, const storage::backup_set& to,
                         const stream_choice& only, const run_output& out, std::uint64_t keep = 0);
+
+/// Prints a line for each run that can be restored, and for a later one that has not ended. Reads
+/// only manifests. Returns whether all of them are readable.
+result<bool> list_backup_runs(const storage::backup_set& of, const run_output& out);
 
 struct restore_wishes {
   stream_choice only;

@@ -52,7 +52,12 @@ public:
                        + observe::format_count(done_, "stream")
                        + (server_ == nullptr ? " can be read" : " restored and compared");
     if (failed_ > 0) text += "; " + std::to_string(failed_) + " FAILED";
-    out_.line({"summary", {}, {}, std::move(text)});
+    out_.line({"summary",
+               {},
+               {},
+               std::move(text),
+               {{"run", number}, {"streams", done_}, {"failed", failed_}},
+               {{"time", manifest.time}}});
     return failed_ == 0;
   }
 
@@ -160,7 +165,7 @@ private:
     if (mapping.account() != saved.account || one.config.name != saved.name)
       *text += "; as " + mapping.account() + " > " + one.config.name;
     const char* const event = server_ == nullptr ? "readable" : exists ? "present" : "restored";
-    out_.line({event, saved.account, saved.name, std::move(*text)});
+    out_.line({event, saved.account, saved.name, std::move(*text), {{"messages", saved.messages}}});
     return {};
   }
 
@@ -196,6 +201,12 @@ result<bool> run_restore(api_client* server, const storage::backup_set& from,
                                       + " was freed or deleted; the last one is "
                                       + std::to_string(*last)};
   if (!manifest) return manifest.error();
+  if (server == nullptr && wishes.run == 0 && from.files().list(from.folder_of(run + 1)))
+    out.line({"warning",
+              {},
+              {},
+              "run " + std::to_string(run + 1)
+                  + " has no manifest: it is under way, was interrupted, or is not fully copied"});
   return restore_run(server, from, wishes, out).run(run, *manifest);
 }
 

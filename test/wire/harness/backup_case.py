@@ -1,11 +1,14 @@
 """What the tests of `troupe backup` and `troupe restore` share."""
 
+import contextlib
+import fcntl
 import os
 import pathlib
 import subprocess
+from collections.abc import Iterator
 from typing import Any
 
-from . import Server, pub
+from . import Server, pub, server_binary, wait_until
 from .commands import command, texts
 from .replica_case import Caller, ReplicaCase
 
@@ -27,6 +30,25 @@ class BackupCase(ReplicaCase):
 
     def backup(self, server: Server, *args: str, code: int = 0) -> dict[str, str]:
         return texts(command(server, "backup", str(self.to), *args, code=code), "failed" if code else "saved")
+
+    def backup_of_small_files(self, server: Server, *args: str) -> str:
+        """The output of a run that cannot write more than 10 KiB into a file."""
+        limited = ["sh", "-c", 'trap "" XFSZ; ulimit -f 20; exec "$@"', "sh", server_binary()]
+        return subprocess.run([*limited, "backup", self.to, str(server.pid), *args], capture_output=True, text=True, check=False).stdout
+
+    @contextlib.contextmanager
+    def stalled_backup(self, server: Server, run: int) -> Iterator[None]:
+        """A run that waits at a full pipe after its first stream. It is killed at the end."""
+        source, sink = os.pipe()
+        self.addCleanup(os.close, source)
+        os.write(sink, bytes(fcntl.fcntl(sink, fcntl.F_SETPIPE_SZ, 4096)))
+        with subprocess.Popen([server_binary(), "backup", self.to, str(server.pid)], stdout=sink) as process:
+            os.close(sink)
+            try:
+                wait_until((self.to / f"{run}.run/1.s2").exists, "the run's first file")
+                yield
+            finally:
+                process.kill()
 
     def restore(self, server: Server | None, *args: str, code: int = 0) -> list[Any]:
         return command(server, "restore", str(self.to), *args, code=code)

@@ -1,0 +1,28 @@
+// Keeps the directory of `troupe backup` usable for its owner when root makes a run.
+//
+// Root takes the owner's identity for the run, instead of changing the owner of the files
+// afterwards. So a killed run leaves no file of root's, and a link that the owner has placed leads
+// only to where the owner can write anyway.
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+#include <string>
+
+#include "protocol/result.hpp"
+
+namespace troupe {
+
+/// Calls `work` with a path of `directory`. If root runs the process and another user owns the
+/// directory, it first gives that user the runs that belong to root, and `work` runs as that user.
+/// The owner of a missing directory is that of the nearest one above it. May change the working
+/// directory. The process must have no other work meanwhile.
+result<void> run_as_backup_owner(const std::string& directory, pid_t server,
+                                 const std::function<void(const std::string& path)>& work);
+
+/// Returns an error with a remedy if this user cannot read the directory or a run because it
+/// belongs to root, as after `sudo troupe backup` of 0.2.0.
+result<void> check_backup_owner(const std::string& directory);
+
+} // namespace troupe
