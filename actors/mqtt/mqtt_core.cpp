@@ -19,9 +19,7 @@ constexpr size_t publish_overhead_bytes = 65'544;
 /// Whether a stored subscription gets that message from the store.
 bool comes_from_store(const routing::subscription& sub, const routing::message& m) {
   const std::string_view block = m.headers();
-  if (m.by_import || flags_of(block).qos == 0) return false;
-  if (is_plain_block(block)) return true;
-  if (is_republished(block)) return false;
+  if (m.by_import || !has_stored_copy(block)) return false;
   const std::string_view live = live_groups_of(block), sid = sub.sid();
   return live.empty() || !static_cast<const subscription&>(*sub.owner).is_shared
          || live.find(live_mark_of(sid.substr(0, sid.find(' ')))) == std::string_view::npos;

@@ -10,6 +10,7 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/scope_header.hpp"
 #include "protocol/json/reader.hpp"
+#include "protocol/mqtt/message_headers.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
@@ -323,8 +324,20 @@ void client_core::publish(const op& o) {
   if (guarded_ && !port_.is_cleared(o)) [[unlikely]]
     return publish_guarded(o);
   if (verbose_) send_ok();
-  if (!port_.publish(o) && !o.reply.empty() && no_responders_)
-    answer_no_responders(o.subject, o.reply);
+  if (!route(o) && !o.reply.empty() && no_responders_) answer_no_responders(o.subject, o.reply);
+}
+
+/// A service may pass on the headers of an MQTT message. Stored subscriptions would then wait for a
+/// copy from the session store, which has none.
+bool client_core::route(const op& o) {
+  if (o.header_bytes <= 0
+      || !mqtt::has_stored_copy(o.payload.substr(0, static_cast<size_t>(o.header_bytes))))
+    return port_.publish(o);
+  op relayed = o;
+  const std::string payload =
+      mqtt::without_stored_copy(o.payload, relayed.header_bytes, max_payload());
+  relayed.payload = payload;
+  return port_.publish_copy(relayed);
 }
 
 bool client_core::publish_known_ack(const op& o) {
@@ -351,7 +364,7 @@ void client_core::publish_guarded(const op& o) {
       return refuse_by_role(o, {"the request and the role's scope exceed max_payload"});
   }
   if (verbose_) send_ok();
-  const bool is_taken = payload.empty() ? port_.publish(o) : port_.publish_copy(scoped);
+  const bool is_taken = payload.empty() ? route(o) : port_.publish_copy(scoped);
   if (!is_taken && !o.reply.empty() && no_responders_) answer_no_responders(o.subject, o.reply);
 }
 

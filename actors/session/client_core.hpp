@@ -205,6 +205,7 @@ private:
   void on_spaced_pub(const op& o);
   void refuse_publish(std::string_view err);
   void publish(const op& o);
+  bool route(const op& o);
   void publish_guarded(const op& o);
   bool publish_known_ack(const op& o);
   void refuse_by_role(const op& o, const guard_verdict& verdict);

@@ -25,6 +25,7 @@ constexpr std::string_view correlation_header = "Nmqtt-Correlation";
 constexpr std::string_view content_type_header = "Content-Type";
 constexpr std::string_view encoded_type_header = "Nmqtt-Content-Type";
 constexpr std::string_view message_id_header = "Nats-Msg-Id";
+constexpr std::string_view requester_header = "Nats-Request-Info";
 constexpr std::string_view will_id_prefix = "$MQTT.will.";
 constexpr std::string_view live_header = "Nmqtt-Live";
 constexpr std::string_view block_start = "NATS/1.0\r\nNmqtt-Pub:";
@@ -190,8 +191,26 @@ std::string split_live_groups(std::string& block, std::span<const std::string> q
   return add_header(plain, live_header, only_for_groups + left);
 }
 
-bool is_republished(std::string_view block) {
-  return !is_plain_block(block) && find_header(block, "Nats-Stream").has_value();
+bool has_stored_copy(std::string_view block) {
+  if (!block.starts_with(block_start)) return false;
+  std::string_view value = block.substr(block_start.size());
+  if (value.starts_with(' ') && find_header(block, requester_header)) value.remove_prefix(1);
+  return (value.starts_with('1') || value.starts_with('2'))
+         && (is_plain_block(block) || !find_header(block, "Nats-Stream"));
+}
+
+std::string without_stored_copy(std::string_view payload, int32_t& header_bytes,
+                                int64_t max_payload) {
+  std::string out(payload);
+  while (has_stored_copy({out.data(), static_cast<size_t>(header_bytes)})) {
+    if (max_payload >= 0 && std::ssize(out) >= max_payload) {
+      out[out.find_first_not_of(' ', block_start.size())] = '0';
+    } else {
+      out.insert(block_start.size(), 1, ' ');
+      ++header_bytes;
+    }
+  }
+  return out;
 }
 
 std::string with_correlation(std::string_view block, std::string_view correlation) {

@@ -59,8 +59,15 @@ inline constexpr char only_for_groups = '!';
 /// Leaves only the marks of these queues in `block`. Returns the block of a copy that is only for
 /// the groups of the others; empty without any.
 std::string split_live_groups(std::string& block, std::span<const std::string> queues);
-/// A stream has published it again, so no store has seen it.
-bool is_republished(std::string_view block);
+
+/// Returns whether a server has also given the message with this block to the session stores.
+/// Servers write `Nmqtt-Pub` as the first line and without a blank. A service import adds one blank
+/// and `Nats-Request-Info`, and a stream that republishes adds `Nats-Stream`.
+bool has_stored_copy(std::string_view block);
+/// Rewrites the payload of a NATS client whose block `has_stored_copy`, so that it has none. Header
+/// parsers skip the blanks that this adds. If those exceed `max_payload`, the QoS becomes 0.
+std::string without_stored_copy(std::string_view payload, int32_t& header_bytes,
+                                int64_t max_payload);
 
 /// In base64.
 std::optional<std::string_view> correlation_of(std::string_view block);

@@ -104,3 +104,17 @@ class Paho(unittest.IsolatedAsyncioTestCase):
         device.publish(request.properties.ResponseTopic, "42", properties=props)
         answer = await asked
         self.assertEqual((answer.data, answer.headers["Content-Type"]), (b"42", "text/plain"))
+
+    async def test_a_nats_service_passes_a_message_on_with_its_headers(self):
+        _, messages = self.device(paho.MQTTv5, "clean/hall", session="archive")
+        nc = await nats.connect(f"nats://127.0.0.1:{self.server.port}")
+        self.addAsyncCleanup(nc.close)
+        raw = await nc.subscribe("raw.hall")
+        await nc.flush()
+        sensor, _ = self.device(paho.MQTTv311)
+        for qos in range(3):
+            sensor.publish("raw/hall", str(qos), qos)
+            reading = await raw.next_msg(DEADLINE)
+            await nc.publish("clean.hall", reading.data, headers=reading.headers)
+            got = await asyncio.to_thread(messages.get, timeout=DEADLINE)
+            self.assertEqual((int(got.payload), got.qos), (qos, min(qos, 1)))

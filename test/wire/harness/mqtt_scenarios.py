@@ -1,10 +1,45 @@
 """MQTT on two servers, whatever links them."""
 
+import itertools
+
+from .client import hpub
 from .mqtt_cluster import RETAINED, STORE, Devices, account_of, await_session, brief, numbers, payloads, stream_names
 from .server import wait_until
 
 
-class OneStore(Devices):
+class Relays(Devices):
+    """A NATS service passes on the messages of a device, with their headers."""
+
+    @staticmethod
+    def pass_on(service, subject, blank=b""):
+        """Most client libraries write a blank behind each colon."""
+        line, rest = wait_until(service.read_to_fence, "the message")[0].split(b"\r\n", 1)
+        size = int(line.split()[-2])
+        headers = rest[:size].replace(b"Nmqtt-Pub:", b"Nmqtt-Pub:" + blank)
+        service.send(hpub(subject, headers.decode(), rest[size:-2]))
+
+    def check_relay(self, sensor_at, service_at, *readers_at, is_linked=True):
+        service = self.client(getattr(service_at, "server", service_at), headers=True)
+        sensor, readers = self.connected(sensor_at), []
+        for at, clean, qos in itertools.product(readers_at, (True, False), range(3)):
+            own = f"own/{len(readers)}"
+            reader = self.subscriber(at, "in", "out", own, qos=qos, clean=clean)
+            self.await_path(sensor, reader, own)
+            self.await_path(self.connected(service_at), reader, own)
+            readers.append((reader, qos, min(qos, 1) if is_linked or not clean else qos))
+        service.send("SUB in 1\r\nSUB ready 2\r\n").fence()
+        wait_until(lambda: sensor.publish("ready", b"") == 0 and service.read_to_fence(), "the service")
+        service.send("UNSUB 2\r\n").read_to_fence()
+        for sent, blank in itertools.product(range(3), (b"", b" ")):
+            body = b"%d%s" % (sent, blank)
+            sensor.publish("in", body, sent)
+            self.pass_on(service, "out", blank)
+            for reader, qos, live_qos in readers:
+                self.assertCountEqual(brief(reader.take(2) + reader.settle()),
+                                      [("in", body, min(sent, qos)), ("out", body, min(sent, live_qos))])
+
+
+class OneStore(Relays):
     """`sites` starts a server with JetStream and one that uses it."""
 
     def test_a_session_moves_between_the_servers(self):
@@ -31,6 +66,10 @@ class OneStore(Devices):
             old.assert_taken_over()
             self.assertEqual((payloads(watcher.until()), new.present), ([b"gone"], not clean))
 
+    def test_a_service_passes_a_message_on(self):
+        hub, edge = self.sites()
+        self.check_relay(hub, edge, hub, edge)
+
     def test_retained_messages_both_ways(self):
         hub, edge = self.sites()
         for name, server in (("hub", hub), ("edge", edge)):
@@ -39,7 +78,7 @@ class OneStore(Devices):
             self.assertEqual(self.retained_at(server, "r/#"), {"r/hub": b"hub", "r/edge": b"edge"})
 
 
-class TwoStores(Devices):
+class TwoStores(Relays):
     """`sites` starts two servers, each with JetStream of its own."""
 
     def test_a_client_id_has_a_session_in_each(self):
@@ -51,6 +90,10 @@ class TwoStores(Devices):
         for server in (one, other):
             self.assertCountEqual(stream_names(self, server), [STORE, RETAINED])
             self.assertEqual([s["subscriptions"] for s in account_of(server)["sessions"]], [1])
+
+    def test_a_service_passes_a_message_on(self):
+        one, other = self.sites()
+        self.check_relay(other, one, one, other)
 
     def test_messages_cross_once(self):
         servers = self.sites()
