@@ -162,7 +162,7 @@ bool exchange::serve(const account_links& importer, const service_import& import
     if (imported_pulls::is_pull(*subject)) pulls_.add(number, importer.self.lock(), m.reply, home_.index());
   }
   const bool taken = shard.publish(there, from, &chain);
-  if (mqtt::flags_of(m.headers()).qos > 0) [[unlikely]]
+  if (mqtt::has_stored_copy(there.headers())) [[unlikely]]
     copy_for_mqtt_sessions(shard, there, from, chain);
   if (!taken && number != token_bound) give_up(number, 503);
   if (events != token_bound && !m.trace->has_peers()) forget(events);
