@@ -15,6 +15,8 @@ namespace troupe::mqtt {
 namespace {
 
 constexpr std::string_view retained_flags_header = "Nmqtt-RFlags";
+constexpr std::string_view origin_header = "Nmqtt-ROrigin";
+constexpr std::string_view connection_header = "Nmqtt-RConn";
 
 uint8_t qos_in_flags(uint64_t flags) { return std::min<uint8_t>(flags >> 1 & 3, 2); }
 
@@ -41,10 +43,18 @@ std::string retained_block(std::string_view subject, std::string_view block, boo
   std::string flags(is_empty ? "-" : "");
   flags += upper_hex_digits[flags_of(block).qos << 1 | 1];
   append_own_line(out, retained_flags_header, flags);
-  append_own_line(out, "Nmqtt-ROrigin", from.node);
+  append_own_line(out, origin_header, from.node);
+  if (from.connection != 0)
+    append_own_line(out, connection_header, std::to_string(from.connection));
   if (!from.user.empty() && is_safe_text(from.user))
     append_own_line(out, "Nmqtt-RSource", from.user);
   return out.append(crlf);
+}
+
+bool may_be_of_connection(std::string_view block, uint64_t connection) {
+  const auto named = find_header(block, connection_header);
+  return named ? *named == std::to_string(connection)
+               : find_header(block, origin_header).has_value();
 }
 
 retained_value read_retained(std::string_view block, std::string_view body, std::string& buffer) {

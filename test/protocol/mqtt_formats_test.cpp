@@ -6,6 +6,7 @@
 #include "protocol/mqtt/retained_format.hpp"
 #include "protocol/mqtt/sparkplug.hpp"
 #include "protocol/mqtt/topic.hpp"
+#include "protocol/mqtt/will_condition.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
@@ -120,5 +121,61 @@ TEST_CASE("session stream: nothing but the store removes a record", "[mqtt]") {
     CHECK(check_session_stream(config));
     config.subjects = {"own"};
     CHECK_FALSE(check_session_stream(config));
+  }
+}
+
+TEST_CASE("mqtt headers: a NATS client's block has no stored copy", "[mqtt]") {
+  const auto block = [](const std::string& lines) { return "NATS/1.0\r\n" + lines + "\r\n\r\n"; };
+  const std::string imported = "\r\nNats-Request-Info: {}";
+  for (const std::string& lines : {"Nmqtt-Pub:1"s, "Nmqtt-Pub:25\r\nA: b"s,
+                                   "Nmqtt-Pub: 1" + imported, "Nmqtt-Pub:2" + imported}) {
+    const std::string own = block(lines), payload = own + "body";
+    REQUIRE(has_stored_copy(own));
+    for (const int64_t max_payload : {int64_t{-1}, std::ssize(payload)}) {
+      auto bytes = static_cast<int32_t>(own.size());
+      const std::string relayed = without_stored_copy(payload, bytes, max_payload);
+      const std::string headers = relayed.substr(0, static_cast<size_t>(bytes));
+      CHECK_FALSE(has_stored_copy(headers));
+      CHECK(relayed == headers + "body");
+      CHECK(flags_of(headers).qos == (max_payload < 0 ? flags_of(own).qos : 0));
+      CHECK(flags_of(headers).retain == flags_of(own).retain);
+      if (max_payload >= 0) CHECK(relayed.size() == payload.size());
+    }
+  }
+  for (const char* lines : {"Nmqtt-Pub:0", "Nmqtt-Pub: 1", "A: b\r\nNmqtt-Pub:1",
+                            "Nmqtt-Pub:", "Nmqtt-Pub:1\r\nNats-Stream: S"})
+    CHECK_FALSE(has_stored_copy(block(lines)));
+}
+
+TEST_CASE("mqtt wills: the bytes of the condition are fixed", "[mqtt]") {
+  const std::string block = with_will_condition(plain_block(1), {7, 1000, 2000});
+  CHECK(block == "NATS/1.0\r\nNmqtt-Pub:1\r\nNmqtt-Will: 7 1000 2000\r\n\r\n");
+  CHECK(will_condition_of(block) == will_condition{7, 1000, 2000});
+  CHECK(without_will_condition(block) == plain_block(1));
+  CHECK(with_will_condition(plain_block(1), {UINT64_MAX, INT64_MAX, INT64_MAX}).size()
+        <= plain_block(1).size() + will_condition_line_bytes);
+  for (const char* bad : {"", "7", "7 1000", "7 -1 2", "7 1 9223372036854775807", "x 1 2"})
+    CHECK_FALSE(will_condition_of("NATS/1.0\r\nNmqtt-Will: "s + bad + "\r\n\r\n"));
+  CHECK(retained_block("a", plain_block(1), false, {"node", {}, 7})
+            .ends_with("\r\nNmqtt-ROrigin:node\r\nNmqtt-RConn:7\r\n\r\n"));
+}
+
+TEST_CASE("mqtt wills: only a later message of another connection supersedes one", "[mqtt]") {
+  constexpr int64_t due = 1'000'000'000, now = due + 30'000, hour = 3'600'000;
+  const auto record = [](uint64_t connection) {
+    return retained_block("a", plain_block(1), false, {"node", {}, connection});
+  };
+  const will_condition will{7, due, now};
+  CHECK(supersedes_will({}, due + 1, will, now));
+  CHECK_FALSE(supersedes_will(record(7), due + 1, will, now));
+  CHECK_FALSE(supersedes_will(record(0), due + 1, will, now)); // of 0.2.0, and perhaps its own
+  CHECK_FALSE(supersedes_will(with_will_condition(record(8), {8, due, now}), due + 1, will, now));
+  CHECK_FALSE(supersedes_will(record(8), now + hour, will, now)); // the clock has stepped back
+  // The write has waited for the stream; the clock of its sender is wrong.
+  for (const will_condition& sent :
+       {will, will_condition{7, due, due}, will_condition{7, due - hour, now - hour},
+        will_condition{7, due + 500, now + 500}}) {
+    CHECK_FALSE(supersedes_will(record(8), due, sent, now));
+    CHECK(supersedes_will(record(8), due + 1, sent, now));
   }
 }

@@ -9,6 +9,7 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/counter.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
+#include "protocol/mqtt/will_condition.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
 
@@ -144,6 +145,18 @@ struct publish_checks {
       return publish_result::refusal(api_errc::stream_wrong_last_sequence_constant);
     const stream_seq last = store.last(of).value_or(stream_seq{});
     return value(last) == *said.expected_last_subject_seq ? objection{} : wrong_last(last);
+  }
+
+  objection superseded_will() const {
+    constexpr std::int64_t ms = second_ns / 1000;
+    if (config.name != mqtt::retained_stream) return {};
+    const auto will = mqtt::will_condition_of(m.headers);
+    const auto there = will ? store.last_of(m.subject) : std::nullopt;
+    if (!there) return {};
+    const auto last = store.read(*there);
+    if (would_wait(last)) return publish_result{publish_result::outcome::needs_read, *there};
+    if (!last || !mqtt::supersedes_will(last->headers, last->time / ms, *will, now / ms)) return {};
+    return wrong_last(*there);
   }
 
   objection last_of_stream() const {
@@ -322,9 +335,10 @@ objection first_objection_of(const publish_checks& checks) {
                            &c::last_of_subject, &c::schedule, &c::cancellation, &c::rollup,
                            &c::last_id, &c::size, &c::resources, &c::raise_ttl, &c::discard_new>();
   return checks.in_order<&c::seal, &c::size, &c::increment, &c::stream_name, &c::ttl_allowed,
-                         &c::last_of_subject, &c::last_of_stream, &c::schedule, &c::cancellation,
-                         &c::source_header, &c::duplicate, &c::last_id, &c::rollup, &c::count,
-                         &c::size, &c::resources, &c::ttl_valid, &c::raise_ttl, &c::discard_new>();
+                         &c::last_of_subject, &c::superseded_will, &c::last_of_stream, &c::schedule,
+                         &c::cancellation, &c::source_header, &c::duplicate, &c::last_id,
+                         &c::rollup, &c::count, &c::size, &c::resources, &c::ttl_valid,
+                         &c::raise_ttl, &c::discard_new>();
 }
 
 } // namespace
