@@ -1,6 +1,7 @@
 #include "actors/reactor/processors.hpp"
 
 #include <sched.h>
+#include <sys/sysinfo.h>
 
 #include <algorithm>
 #include <fstream>
@@ -81,6 +82,14 @@ int cgroup_processors(const std::string& memberships, const std::string& root) {
 
 std::uint64_t cgroup_memory(const std::string& memberships, const std::string& root) {
   return least_limit(memberships, root, "memory", memory_of_group);
+}
+
+std::uint64_t usable_memory() {
+  struct sysinfo machine {};
+  const std::uint64_t allowed = cgroup_memory();
+  if (::sysinfo(&machine) != 0) return allowed;
+  const std::uint64_t all = std::uint64_t{machine.totalram} * machine.mem_unit;
+  return allowed > 0 ? std::min(allowed, all) : all;
 }
 
 int usable_processors() {

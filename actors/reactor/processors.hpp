@@ -25,4 +25,7 @@ int cgroup_processors(const std::string& memberships, const std::string& root);
 std::uint64_t cgroup_memory(const std::string& memberships = "/proc/self/cgroup",
                             const std::string& root = "/sys/fs/cgroup");
 
+/// Returns the bytes of the machine's memory, or less if its cgroups allow less; 0 if unknown.
+std::uint64_t usable_memory();
+
 } // namespace troupe

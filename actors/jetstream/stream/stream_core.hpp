@@ -78,6 +78,7 @@ public:
   }
   /// The disk has no space for more than removals: messages are refused until it has.
   void set_disk_full(bool full) { disk_is_full_ = full; }
+  bool is_disk_full() const { return disk_is_full_; }
 
   // A replica that follows: its leader has decided all, and its store is changed from outside.
 
