@@ -164,11 +164,14 @@ private:
     const api_response ack(reader_, body_of(m));
     if (ack.is_transient() || (ack.is_ok() && ack["domain"].text() != port_.s.setup.facts.domain))
       return;
-    if (!ack.is_ok()) port_.report("retained", "a will is not retained: " + ack.why());
+    const bool is_superseded = ack.is(api_errc::stream_wrong_last_sequence);
+    if (!ack.is_ok() && !is_superseded)
+      port_.report("retained", "a will is not retained: " + ack.why());
     const std::string_view number = m.subject.substr(m.subject.rfind('.') + 1);
     uint64_t seq = 0;
     std::from_chars(number.data(), number.data() + number.size(), seq);
-    core_.on_will_retained(stream_seq{seq});
+    core_.on_will_answer(stream_seq{seq},
+                         is_superseded ? will_verdict::superseded : will_verdict::current);
   }
   /// At most ten times a second, and once more after the last turn.
   void show(int64_t now) {

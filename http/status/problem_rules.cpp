@@ -155,8 +155,9 @@ private:
       add_incident(kind::mqtt_left_out, e, "MQTT clients miss messages or parts of them");
     for (const auto& e : all[event::mqtt_store].entries)
       add_incident(kind::mqtt_store, e,
-                   e.category == "share"
-                       ? "An MQTT session nears its size limit"
+                   e.category == "share" ? "An MQTT session nears its size limit"
+                   : e.category == "will"
+                       ? "MQTT wills came too late, and were dropped"
                        : "MQTT sessions or retained messages are not stored or served");
     for (const auto& e : all[event::acks_dropped].entries)
       add_dropped_acks(e);

@@ -56,7 +56,7 @@ void write_incident_metrics(metrics_writer& w, const observe::incident_table& in
            "Refusals, losses and waits of MQTT's session store and retained messages.");
   samples(event::mqtt_store, "cause",
           {"away", "damaged", "ended", "failure", "filters", "full", "import", "lost", "overrun",
-           "response", "retained", "share", "withheld"});
+           "response", "retained", "share", "will", "withheld"});
 }
 
 void write_process_metrics(metrics_writer& w, const process_facts& p) {

@@ -187,7 +187,7 @@ TEST_CASE_METHOD(
   CHECK(published_on("w") == 0);
   CHECK(published_on("$MQTT.rmsgs.w") == 3);
   CHECK(s.attached.member == second);
-  s.core->on_will_retained(s.retained_will);
+  s.core->on_will_answer(s.retained_will, will_verdict::current);
   s.work();
   CHECK(s.attached.member == member_id{3});
   fail_over();

@@ -4,7 +4,7 @@ from harness.leaf_case import LeafCase, leaf_port, remote
 from harness.mqtt import PUBACK
 from harness.mqtt_cluster import Line, account_of, await_session, block, brief, numbers, payloads, troupe_only
 from harness.mqtt_scenarios import OneStore, TwoStores
-from harness.server import patience
+from harness.server import DEADLINE, patience, wait_until
 
 HUB = "jetstream { domain: hub }\n"
 ONLY_BY_THE_LINE = "no_advertise: true"
@@ -71,6 +71,25 @@ class LeafOnTheHubsStore(OneStore, LeafCase):
         self.assertEqual([waiting.acked(PUBACK, pid) for pid in pids], [0, 0])
         self.assertEqual(payloads(above.take(2)), [b"plain", b"retained"])
         self.assertEqual(payloads(below.take(5)), numbers(5))
+
+    def test_a_will_that_has_waited_for_the_link_spares_newer_state(self):
+        hub, edge = self.sites(on_edge=block(f'js_domain: hub, js_api_timeout: "{2 * DEADLINE:g}s"'))
+        watcher = self.subscriber(hub, "state/+")
+        devices = {name: self.connected(edge, name, will=(f"state/{name}", b"offline", 1), will_retain=True)
+                   for name in ("back", "gone")}
+        self.await_path(devices["back"], watcher, "state/probe", 1)
+        self.line.cut()
+        wait_until(lambda: not edge.json("/leafz")["leafnodes"], "the end of the link")
+        for name, device in devices.items():
+            device.vanish()
+            wait_until(lambda n=name: not edge.json(f"/connz?mqtt_client={n}")["connections"], "the end of the connection")
+        for body in (b"starting", b"online"):  # the second is stored in a later millisecond
+            self.connected(hub).publish("state/back", body, 1, retain=True)
+        self.line.mend()
+        self.assertEqual(brief(watcher.take(3))[1:], [("state/back", b"online", 1), ("state/gone", b"offline", 1)])
+        edge.wait_log('a late will is dropped, since its topic has a newer message; last on "state.back"')
+        self.assertEqual(self.retained_at(hub, "state/+"), {"state/back": b"online", "state/gone": b"offline"})
+        self.assertEqual(watcher.settle(), [])
 
     def test_nothing_is_lost_or_repeated_when_the_link_breaks_under_load(self):
         self.enterContext(patience(30))

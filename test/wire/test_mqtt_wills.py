@@ -43,6 +43,21 @@ class OneNode(Denied, OnOneNode):
         wanted = {"state/back": b"online", "state/gone": b"offline"}
         wait_until(lambda: self.retained_at(self.here, "state/+") == wanted, "the will", 15)
 
+    def test_a_will_after_a_crash_spares_the_state_of_a_new_client_id(self):
+        self.begin()
+        for name in ("back", "gone"):
+            device = self.persistent(self.here, name, False, **will(name))
+            device.publish(f"state/{name}", b"online", 1, retain=True)
+        self.connected(self.here).publish("state/gone", b"of another client", 1, retain=True)
+        self.interrupt()
+        self.connected(self.here, "new").publish("state/back", b"online again", retain=True)
+        for name in ("back", "gone"):
+            self.shows(name, connected=False)
+        wanted = {"state/back": b"online again", "state/gone": b"offline"}
+        for name in ("back", "gone"):
+            self.persistent(self.here, name, True)  # the CONNACK waits for the will
+        self.assertEqual(self.retained_at(self.here, "state/+"), wanted)
+
 
 class ThreeNodes(Denied, OnThreeNodes):
     def move_after(self, fault):

@@ -280,6 +280,7 @@ bool channel_member::on_response(uint64_t number, const routing::message& m) {
 
 void channel_member::part() {
   client_ = nullptr;
+  parted_at_ = channel_.port().now();
   replies_.reset();
   if (!request_ || (request_->number != 0 && !request_->answer)) return;
   // A clean connection has to end the old session, also if the store returns after it. Its will
@@ -291,6 +292,12 @@ void channel_member::part() {
   if (!request_->answer && (!stays || (op.will && op.will->bytes() > most_waiting_will_bytes)))
     stores_will_ = false;
   if (!stays) drop_request();
+}
+
+will_condition channel_member::own_will_condition() const {
+  const int64_t now_ms = channel_.port().unix_us() / 1000;
+  const int64_t age_ms = (channel_.port().now() - parted_at_) / std::chrono::milliseconds(1);
+  return {connection_number(channel_.id(), id_), now_ms - age_ms, now_ms};
 }
 
 void channel_member::check_own_will() {

@@ -11,6 +11,7 @@
 #include "actors/mqtt/channel/go_session_move.hpp"
 #include "actors/mqtt/channel/reply_table.hpp"
 #include "actors/mqtt/channel/step_queue.hpp"
+#include "protocol/mqtt/will_condition.hpp"
 
 namespace troupe::mqtt {
 
@@ -79,6 +80,8 @@ public:
   void route(const routed_publish& message);
   /// A retained message is not stored. The client is closed once it can begin again.
   void note_gap();
+  /// Returns the condition for a write of its will at this moment. Only after `part`.
+  will_condition own_will_condition() const;
   void note_retained_in_memory() { has_retained_in_memory_ = true; }
 
   // -- for the channel
@@ -133,7 +136,7 @@ private:
   std::unique_ptr<reply_table> replies_;
   std::shared_ptr<void> lease_;
   feed_terms feed_;
-  nanos gap_at_ = nanos::max();
+  nanos gap_at_ = nanos::max(), parted_at_{};
   uint32_t open_keeps_ = 0, expiry_s_ = 0;
   standing standing_ = standing::loose;
   bool stores_will_ = false, keeps_will_ = false;

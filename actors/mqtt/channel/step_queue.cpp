@@ -70,13 +70,13 @@ void step_queue::publish(const queued_publish& what) {
                                                              std::string(m.body),
                                                              {},
                                                              what.once});
+  const uint64_t connection = connection_number(channel_.id(), member_.id());
   if (what.retain)
-    next.message->retained_headers = retained_block(m.subject, m.headers, m.body.empty(),
-                                                    {channel_.port().terms().node_hash, what.user});
+    next.message->retained_headers = retained_block(
+        m.subject, m.headers, m.body.empty(),
+        {channel_.port().terms().node_hash, what.user, what.is_will ? 0 : connection});
   next.message->is_will = what.is_will;
-  if (what.is_will && what.retain)
-    add_will_id(next.message->retained_headers,
-                static_cast<uint64_t>(channel_.id()) + static_cast<uint64_t>(member_.id()));
+  if (what.is_will && what.retain) add_will_id(next.message->retained_headers, connection);
   count(next.message->bytes());
   push(std::move(next));
 }
@@ -157,7 +157,10 @@ void step_queue::write(size_t place) {
   };
   message.open_writes = 0;
   if (!message.retained_headers.empty())
-    send(to_retained, retained_prefix, message.retained_headers);
+    send(to_retained, retained_prefix,
+         message.is_will
+             ? with_will_condition(message.retained_headers, member_.own_will_condition())
+             : message.retained_headers);
   if (message.open_writes != 0 && channel_.lacks_store()) member_.note_retained_in_memory();
   message.is_copied |= one.qos > 0 && channel_.awaits_copies();
   if (message.is_copied) send(to_go_stream, copy_prefix, without_message_id(message.headers));
@@ -182,7 +185,12 @@ void step_queue::on_written(uint64_t ticket, const api_response& ack) {
   one.message->open_writes &= static_cast<uint8_t>(~stream);
   progress_at_ = channel_.port().now();
   repeats_ = 0;
-  if (!ack.is_ok()) refuse_write(one, reason::quota_exceeded, ack.why());
+  if (one.message->is_will && ack.is(api_errc::stream_wrong_last_sequence)) {
+    one.code = reason::session_taken_over;
+    channel_.port().report("will", describe_superseded_will(one.message->subject));
+  } else if (!ack.is_ok()) {
+    refuse_write(one, reason::quota_exceeded, ack.why());
+  }
 }
 
 /// Repeats all writes from the first open one, so the last value of a topic stays the last.

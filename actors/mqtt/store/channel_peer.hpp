@@ -22,7 +22,7 @@ class store_port {
 public:
   /// Publishes once all that is staged has been committed.
   virtual void send(std::string_view subject, std::string_view headers, std::string_view body) = 0;
-  /// Publishes a record of `$MQTT_rmsgs`. Its PubAck is for `store_core::on_will_retained`.
+  /// Publishes a record of `$MQTT_rmsgs`. Its PubAck is for `store_core::on_will_answer`.
   virtual void retain(const message_parts& record, stream_seq will) = 0;
   /// Whether the limits of stream, account and disk let this record in.
   virtual bool has_room(std::string_view record) = 0;
@@ -76,6 +76,7 @@ public:
   std::unordered_map<member_id, stored_session*> members;
   std::vector<reader_number> waiting; // for its window
   parcel_joiner joiner;
+  int64_t heard_ms = 0; // Unix time up to which its server is known to have lived
   uint32_t silent_s = 0;
   bool has_changed = false; // since `stored_at`, by an operation that must not be repeated
   bool is_lost = false;     // its members are being detached

@@ -70,7 +70,9 @@ reason session_table::apply(channel_peer& from, const operation& op, int64_t sen
 // -- messages
 
 reason session_table::take_message(const message_parts& message, reader_number origin) {
-  return is_sound(message) ? s_.add_message(message, origin, true) : reason::unspecified_error;
+  if (!is_sound(message)) return reason::unspecified_error;
+  s_.watched_topics.on_message(message.subject, s_.now_ms);
+  return s_.add_message(message, origin, true);
 }
 
 reason session_table::on(stored_session* session, const publish_op& op) {
@@ -216,7 +218,7 @@ void session_table::admit(channel_peer& from, const attach_op& op, int64_t since
     if (session->successor && session->successor->channel == from.id()
         && session->successor->request.member == op.member)
       session->successor.reset();
-    detach(*session, true);
+    detach_silent(*session);
   }
   if (session && op.kind != attach_kind::resumes) end(*std::exchange(session, nullptr));
   const bool was_present = session != nullptr;
@@ -235,6 +237,7 @@ void session_table::admit(channel_peer& from, const attach_op& op, int64_t since
   record.was_present = was_present;
   record.came_ms = since_ms;
   record.will = op.will;
+  s_.watch_will(*session);
   note_login(s_, *session, op);
   set_expiry(*session, op.expiry_s);
   session->peer = &from;
@@ -289,10 +292,11 @@ void session_table::detach(stored_session& session, bool keeps_will) {
   if (channel_peer* peer = std::exchange(session.peer, nullptr)) peer->members.erase(record.member);
   take_back_shared(session);
   if (record.expiry_s == 0) ended_.add(record);
-  record.member = {};
-  record.left_ms = s_.now_ms;
   if (!keeps_will) record.will.reset();
   if (record.will && record.will->delay_s == 0) send_will(session);
+  s_.watch_will(session);
+  record.member = {};
+  record.left_ms = s_.now_ms;
   if (record.expiry_s == 0) {
     end(session);
   } else {
@@ -301,6 +305,16 @@ void session_table::detach(stored_session& session, bool keeps_will) {
     schedule(session);
   }
   if (next) admit(*next);
+}
+
+/// The condition is a header of the will, so that it lasts through a delay and a new leader.
+void session_table::detach_silent(stored_session& session) {
+  session_record& record = session.record;
+  if (record.will)
+    record.will->headers = with_will_condition(record.will->headers,
+                                               {connection_number(record.channel, record.member),
+                                                std::max(session.peer->heard_ms, record.came_ms)});
+  detach(session, true);
 }
 
 void session_table::take_back_shared(stored_session& session) {
@@ -339,7 +353,8 @@ void session_table::send_will(stored_session& session) {
   stored_will will = *std::exchange(session.record.will, std::nullopt);
   if (!is_sound_will({will.subject, will.headers, will.body})) return;
   if (will.expiry_s) add_expiry(will.headers, s_.now_ms + int64_t{*will.expiry_s} * 1000);
-  wills_.publish({will.subject, will.headers, will.body}, session.record);
+  wills_.publish({will.subject, will.headers, will.body}, session.record,
+                 std::move(session.will_topic));
 }
 
 // -- time
@@ -377,7 +392,7 @@ void session_table::advance(stream_seq committed, step_budget& budget) {
   for (; next_due_ms() <= s_.now_ms && budget; budget.spend(weight)) {
     stored_session& session = s_.sessions.at(due_.begin()->second);
     if (session.successor) {
-      detach(session, true);
+      detach_silent(session);
     } else if (expires_ms(session).value_or(INT64_MAX) <= s_.now_ms) {
       end(session);
     } else {

@@ -27,6 +27,8 @@ public:
   reason take_message(const message_parts& message, reader_number origin);
   /// Its holder has gone. The session may end with that.
   void detach(stored_session& session, bool keeps_will);
+  /// The same if its holder has said nothing. Its will counts from the last word of its channel.
+  void detach_silent(stored_session& session);
   /// Of an absent client.
   void end(stored_session& session);
   /// Whether or not its client is there.

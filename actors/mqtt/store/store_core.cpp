@@ -122,6 +122,7 @@ void store_core::take_hello(const parcel& in) {
   channel_peer& peer = is_new ? s_.add_peer(head.channel) : found->second;
   peer.has_changed |= is_new;
   peer.silent_s = 0;
+  peer.heard_ms = s_.now_ms;
   if (head.greeting > peer.greeting()) {
     drop_greeting(peer);
     // Operations without a lasting effect were confirmed without a record.
@@ -136,6 +137,7 @@ void store_core::take_hello(const parcel& in) {
 void store_core::take_operations(channel_peer& peer, parcel in, step_budget& budget) {
   outcomes& done = peer.record.done;
   peer.silent_s = 0;
+  peer.heard_ms = s_.now_ms;
   peer.on_head(in.head);
   if (obeys_marks_) peer.tell({*obeys_marks_}); // before the answers that let its clients publish
   if (!peer.is_congested()) feed_.on_room(peer);
@@ -193,7 +195,7 @@ void store_core::detach_lost(step_budget& budget) {
     channel_peer& peer = s_.peers.at(lost_.back());
     for (; !peer.members.empty(); budget.spend(weight)) {
       if (!budget) return;
-      table_.detach(*peer.members.begin()->second, true);
+      table_.detach_silent(*peer.members.begin()->second);
     }
     s_.log.remove(peer.stored_at, record_kind::channel);
     s_.peers.erase(lost_.back());
@@ -216,8 +218,11 @@ store_step store_core::work(const store_turn& turn) {
       return {!loader_->missing(), loader_->missing()};
     }
     loader_.reset();
-    for (const auto& [id, peer] : s_.peers)
+    for (auto& [id, peer] : s_.peers) {
+      // A lone server's channel has ended with the last process, and no message came since.
+      if (s_.port.is_gone(id)) peer.heard_ms = s_.now_ms - 1;
       tell(parcel_kind::greet_again, id, 0);
+    }
   }
   step_budget for_time, for_inputs, for_feed, for_pool, for_shares;
   table_.limit_absence(turn.longest_absence_s, turn.may_expire);

@@ -51,7 +51,9 @@ public:
   /// A message on `$MQTT.msgs.>`; `message.subject` is what follows that prefix.
   void on_copy(const message_parts& message, std::string_view reply);
   void on_inquiry(std::string_view bytes, std::string_view reply);
-  void on_will_retained(stream_seq will) { table_.wills().on_retained(will); }
+  void on_will_answer(stream_seq will, will_verdict verdict) {
+    table_.wills().on_answer(will, verdict);
+  }
 
   store_step work(const store_turn& turn);
   /// The last call: stages the changes that could wait.

@@ -106,6 +106,7 @@ bool store_loader::take(const storage::message_view& record) {
     channel_peer& peer = s_.add_peer(found.id);
     peer.record = std::move(found);
     peer.stored_at = record.sequence;
+    peer.heard_ms = record.time / jetstream::millisecond_ns;
     return true;
   }
   }

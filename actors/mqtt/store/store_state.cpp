@@ -23,7 +23,13 @@ stored_session& store_state::add_session(session_record record) {
   session.record = std::move(record);
   by_client_id.emplace(session.record.client_id, &session);
   last_number = std::max(last_number, session.number);
+  watch_will(session);
   return session;
+}
+
+void store_state::watch_will(stored_session& session) {
+  const std::optional<stored_will>& will = session.record.will;
+  session.will_topic = will ? watched_topics.watch(will->subject) : nullptr;
 }
 
 void store_state::erase(stored_session& session) {

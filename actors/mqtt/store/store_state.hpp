@@ -17,6 +17,7 @@
 
 #include "actors/mqtt/store/channel_peer.hpp"
 #include "actors/mqtt/store/subscribed_filter.hpp"
+#include "actors/mqtt/store/will_topics.hpp"
 
 namespace troupe::mqtt {
 
@@ -65,6 +66,7 @@ struct stored_session : list_reader {
   sequence_list<flight> flights;
   sequence_list<listed_message> own; // each holds its message
   stream_seq record_at{}, progress_at{};
+  std::shared_ptr<const will_topics::topic> will_topic; // set whenever `record.will` is
 
   channel_peer* peer = nullptr; // of its holder
   std::unique_ptr<session_successor> successor;
@@ -105,6 +107,8 @@ public:
   stored_session* find(reader_number number);
   stored_session& add_session(session_record record);
   void erase(stored_session& session);
+  /// Watches the topic of the will that is now in the session's record, if there is one.
+  void watch_will(stored_session& session);
   shared_group& add_group(group_record record);
   void erase(shared_group& group);
   channel_peer& add_peer(channel_id id);
@@ -144,6 +148,7 @@ public:
   const uint64_t life;
   record_log log;
   message_pool messages;
+  will_topics watched_topics;
   std::unordered_map<reader_number, stored_session> sessions;
   std::map<std::string_view, stored_session*> by_client_id;
   std::map<reader_number, shared_group> groups;

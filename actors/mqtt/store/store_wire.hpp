@@ -21,6 +21,11 @@ enum class channel_id : uint64_t {};
 /// A connection within its channel; never 0, and never used again.
 enum class member_id : uint64_t {};
 
+/// Names a connection in the records of `$MQTT_rmsgs`. Channel ids are random.
+constexpr uint64_t connection_number(channel_id channel, member_id member) {
+  return static_cast<uint64_t>(channel) + static_cast<uint64_t>(member);
+}
+
 inline constexpr uint32_t never_expires = UINT32_MAX;
 /// The store has the packet ids from 1 up to this one, the connection the others.
 inline constexpr uint64_t stored_id_count = 32'767;

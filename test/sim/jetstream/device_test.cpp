@@ -48,9 +48,7 @@ public:
 
   /// `sabotage` runs before the faults: to show that the checks notice a broken rule.
   run_outcome run(const std::function<void(fleet_ledger&)>& sabotage = {}) {
-    await([this] { return check_health(world_, shape_); });
-    controller_.start(0);
-    await([this] { return ledger_.settings.empty() ? "nothing is retained" : ""; });
+    create_streams();
     add_subscribers();
     auditor_.start(0);
     if (sabotage) sabotage(ledger_);
@@ -65,8 +63,37 @@ public:
     return finish();
   }
 
+  /// A node is away until the store has given it up. One of its devices dies with it, and the
+  /// others return elsewhere under new client ids.
+  run_outcome lose_server(size_t kind, bool leads_store) {
+    create_streams();
+    const size_t node = (store_node_ + (leads_store ? 0 : 1)) % shape_.nodes;
+    const size_t other = (node + 1) % shape_.nodes;
+    for (size_t i = 0; i < 5; ++i)
+      subscribers_
+          .emplace_back(world_, ledger_,
+                        roaming_options{.id = fmt::format("bridge{}-", i),
+                                        .has_will = true,
+                                        .changes_id = true})
+          .start(node);
+    subscribers_.emplace_back(world_, ledger_, roaming_options{.id = "watcher"}).start(other);
+    auditor_.start(other);
+    audit();
+    strike(kind, node, 45s);
+    subscribers_.front().die();
+    world_.run_until(world_.time + 55s);
+    audit();
+    return finish();
+  }
+
 private:
   static constexpr size_t rounds = 2, devices = 8, watchers = 2;
+
+  void create_streams() {
+    await([this] { return check_health(world_, shape_); });
+    controller_.start(0);
+    await([this] { return ledger_.settings.empty() ? "nothing is retained" : ""; });
+  }
 
   void add_subscribers() {
     constexpr std::array timeouts{2s, 8s, 60s};
@@ -223,6 +250,22 @@ TEST_CASE("simulated JetStream: MQTT devices keep their status and miss nothing"
   search.check_reached({pause, kill, power_cut, clean_restart, partition, refused_device,
                         unanswered_device, socket_left_open, closed_by_cut_off_node,
                         will_before_return, dead_device, order_after_fault, late_retained});
+}
+
+TEST_CASE("simulated JetStream: the wills of a lost server spare newer MQTT state",
+          "[jetstream][mqtt]") {
+  actor_fixture actors;
+  const size_t kind = GENERATE(0U, 1U, 5U); // a pause, a kill and a silent partition
+  const bool leads_store = GENERATE(false, true);
+  const uint64_t seed = number_from_environment("JETSTREAM_SEED", 0);
+  CAPTURE(kind, leads_store);
+  CHECK(fleet_run(actors.sys, seed + 1, seed != 0).lose_server(kind, leads_store).fault == "");
+}
+
+TEST_CASE("simulated JetStream: a repeated write of an MQTT will spares newer state",
+          "[jetstream][mqtt]") {
+  actor_fixture actors;
+  CHECK(fleet_run(actors.sys, 56, false).run().fault == "");
 }
 
 TEST_CASE("simulated JetStream: a seed of MQTT devices repeats, and notices gaps",

@@ -75,7 +75,7 @@ void roaming_client::connect() {
   body += static_cast<char>(mqtt::version::v3_1_1);
   body += static_cast<char>(flags);
   mqtt::append_number(body, options.keep_alive_s, 2);
-  mqtt::append_data(body, options.id);
+  mqtt::append_data(body, options.id + (options.changes_id ? std::to_string(connection_) : ""));
   if (options.has_will) {
     mqtt::append_data(body, "status/" + options.id);
     mqtt::append_data(body, fmt::format("offline {}", connection_));

@@ -17,7 +17,8 @@ namespace troupe::test {
 struct roaming_options {
   std::string id;
   bool is_clean = true;
-  bool has_will = false; // "offline <connection>" on "status/<id>", retained, with QoS 1
+  bool has_will = false;   // "offline <connection>" on "status/<id>", retained, with QoS 1
+  bool changes_id = false; // each connection has a client id of its own
   uint16_t keep_alive_s = 10;
   nanos timeout = std::chrono::seconds(3); // for CONNACK and PINGRESP
 };

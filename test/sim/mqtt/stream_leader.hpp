@@ -142,7 +142,10 @@ public:
       retained_.turns.soon();
     } else if (m.subject.starts_with(will_replies)) {
       parts_.world.count(rare_path::retained_will);
-      store_.on_will_retained(stream_seq{std::stoull(m.subject.substr(will_replies.size()))});
+      store_.on_will_answer(stream_seq{std::stoull(m.subject.substr(will_replies.size()))},
+                            m.body.find("\"error\"") == std::string::npos
+                                ? will_verdict::current
+                                : will_verdict::superseded);
       sessions_.turns.soon();
     } else if (m.subject.ends_with(pages_token)) {
       pages_.on_request(m.body, m.reply);
