@@ -21,7 +21,7 @@ struct mqtt_options {
   nanoseconds session_expiry{};                // 0: never
   std::string js_domain;
   int64_t stream_replicas = 0;   // 0: up to 3
-  int64_t max_session_bytes = 0; // 0: a share of the store's limit, -1: no limit
+  int64_t max_session_bytes = 0; // 0: as long as the store has room, -1: no limit
   uint16_t max_ack_pending = 0;  // 0: the default
   bool bind_sessions = false;
   bool reject_qos2_publish = false;

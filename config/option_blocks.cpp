@@ -367,7 +367,7 @@ constexpr option_row blocks[] = {
     {"mqtt", "max_session_bytes", bytes, "0", live, built,
      "Troupe only: a disconnected client's session ends when its messages exceed this size, "
      "and a connected client's at twice this size; "
-     "0: a quarter of the store's limit, at most 1 GiB; -1: no limit."},
+     "0: the largest session ends when the store is short of room; -1: no limit."},
     {"mqtt", "bind_sessions", boolean, "false", live, built,
      "Troupe only: only its own user may resume, end or take over a session."},
     {"mqtt", "consumer_replicas", integer, "0", live, ignored, "Has no effect."},

@@ -13,6 +13,7 @@
 #include "actors/mqtt/retained/retained_core.hpp"
 #include "actors/mqtt/store/store_core.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "actors/reactor/processors.hpp"
 #include "actors/session/client_hub.hpp"
 #include "protocol/jetstream/session_stream_rules.hpp"
 
@@ -40,6 +41,41 @@ uint64_t share_of_session(const config::mqtt_options& options,
                               stream.usage().server().limit.load()})
     if (limit > 0) room = std::min(room, limit);
   return static_cast<uint64_t>(room / 4);
+}
+
+/// `memory_bytes`: of the process.
+store_room room_of_store(const jetstream::stream_core& stream, int64_t max_payload,
+                         uint64_t memory_bytes) {
+  // A new leader needs about 256 bytes for each record while it loads, and gets half the memory.
+  constexpr uint64_t memory_per_record = 512;
+  const storage::store_state own = stream.store().totals();
+  const auto own_bytes = static_cast<int64_t>(own.bytes);
+  store_room room(max_payload);
+  const auto add_count = [&](std::string_view name, uint64_t records) {
+    if (records == 0 || own.messages == 0) return;
+    const double size = static_cast<double>(own.bytes) / static_cast<double>(own.messages)
+                        * static_cast<double>(records);
+    const auto bytes = static_cast<int64_t>(std::min(size, 0x1p60));
+    room.add_limit(name, bytes, bytes - own_bytes);
+  };
+  const auto add_meter = [&](std::string_view name, const jetstream::storage_meter& meter) {
+    if (const int64_t limit = meter.limit; limit >= 0)
+      room.add_limit(name, limit, limit - meter.used - meter.others);
+  };
+  if (const int64_t limit = stream.config().max_bytes; limit > 0)
+    room.add_limit("the stream's max_bytes", limit, limit - own_bytes);
+  add_count("the stream's max_msgs", jetstream::limit_of(stream.config().max_msgs));
+  add_count("the server's memory", memory_bytes / memory_per_record);
+  const jetstream::storage_meter& server = stream.usage().server();
+  add_meter("the account's limit", stream.usage().account());
+  add_meter("the server's limit", server);
+  if (server.volume)
+    room.add_limit("the disk", server.used + server.volume->room(), server.volume->room());
+  // The size of a full disk or of a follower's limit is unknown here.
+  if (stream.is_disk_full())
+    room.add_limit("a full disk or replica",
+                   std::min(room.size(), std::max(8 * own_bytes, int64_t{256} << 20)), 0);
+  return room;
 }
 
 /// The stream as a core sees it.
@@ -97,14 +133,13 @@ public:
       s.turns.soon();
     };
   }
-
-  const jetstream::tenant_parts s;
-
-private:
   const config::server_options& options() const {
     return *s.setup.tools->hubs.at(s.bus.reactor())->policy().options;
   }
 
+  const jetstream::tenant_parts s;
+
+private:
   link_test has_links_;
   int64_t now_ = 0;
 };
@@ -114,9 +149,9 @@ std::string_view body_of(const routing::message& m) { return m.payload.substr(m.
 class store_tenant final : public jetstream::stream_tenant {
 public:
   store_tenant(const jetstream::tenant_parts& stream, std::shared_ptr<node_board> board,
-               link_test has_links)
-      : port_(stream, has_links), board_(std::move(board)), life_(random_seed() | 1),
-        copy_queue_(copy_queue_of(life_)),
+               link_test has_links, uint64_t memory_bytes)
+      : port_(stream, has_links), board_(std::move(board)), memory_bytes_(memory_bytes),
+        life_(random_seed() | 1), copy_queue_(copy_queue_of(life_)),
         core_(stream.core.store(), port_, stream.setup.facts.domain, life_),
         channels_(stream.bus, port_.from_servers([this](const routing::message& m) {
           if (m.subject.ends_with(inquiry_token)) core_.on_inquiry(body_of(m), m.reply);
@@ -140,7 +175,10 @@ public:
   bool shares_stream() const override { return false; }
   request_step work(int64_t now, bool is_reading) override {
     if (is_closed_) return {};
-    const store_step step = core_.work(port_.begin_turn(now, is_reading));
+    store_turn turn = port_.begin_turn(now, is_reading);
+    if (port_.options().mqtt.max_session_bytes == 0)
+      turn.room = room_of_store(port_.s.core, turn.max_payload, memory_bytes_);
+    const store_step step = core_.work(turn);
     if (core_.take_changed()) port_.s.core.note_removals();
     show(now);
     return port_.end_turn(step);
@@ -192,7 +230,7 @@ private:
 
   tenant_port port_;
   std::shared_ptr<node_board> board_;
-  uint64_t life_;
+  uint64_t memory_bytes_, life_;
   std::string copy_queue_;
   store_core core_;
   jetstream::bus_subscriptions channels_, copies_;
@@ -241,10 +279,11 @@ private:
 
 jetstream::tenant_factory make_tenant_factory(std::shared_ptr<node_board> board,
                                               link_test has_links) {
-  return [board = std::move(board), has_links](
+  return [board = std::move(board), has_links, memory = usable_memory()](
              const jetstream::tenant_parts& stream) -> std::unique_ptr<jetstream::stream_tenant> {
     const stream_config& config = stream.core.config();
-    if (is_session_stream(config)) return std::make_unique<store_tenant>(stream, board, has_links);
+    if (is_session_stream(config))
+      return std::make_unique<store_tenant>(stream, board, has_links, memory);
     if (config.name == retained_stream) return std::make_unique<retained_tenant>(stream);
     return nullptr;
   };

@@ -112,25 +112,25 @@ class DefaultShare(RetainedCase):
     serve = False
     jetstream = "max_file_store: 4000000"
 
-    def is_a_quarter_of(self, limit):
+    def ends_below(self, limit, name):
         self.absent("laptop", "t")
         self.tell("t", *[b"x" * (limit // 50)] * 60)
-        self.server.wait_log(f"of {limit // 4} bytes")
+        self.server.wait_log(f"short of room under {name},")
         self.session("laptop")
 
     def test_of_the_server(self):
-        self.is_a_quarter_of(4_000_000)
+        self.ends_below(4_000_000, "the server's limit")
 
     def test_of_the_account(self):
         account = f"jetstream {{ max_file: 2000000 }}, users: [{user('a')}]"
         self.config += f"no_auth_user: a, accounts {{ A {{ {account} }} }}"
         self.restart()
-        self.is_a_quarter_of(2_000_000)
+        self.ends_below(2_000_000, "the account's limit")
 
     def test_of_the_stream(self):
         self.session("first")
         self.assertNotIn("error", self.edit(STORE, max_bytes=1_000_000))
-        self.is_a_quarter_of(1_000_000)
+        self.ends_below(1_000_000, "the stream's max_bytes")
 
 
 class Packets(RetainedCase):

@@ -38,7 +38,7 @@ struct pooled_message {
 struct listed_message {
   uint64_t key = 0; // its sequence
   uint32_t count = 0;
-  uint32_t offset = 0; // the size of those before it in its list; wraps
+  uint64_t offset = 0; // the size of those before it in its list
 };
 
 class filter_list final : public routing::subscriber {
@@ -70,7 +70,8 @@ private:
 
   std::string_view name_; // the subject; of a shared subscription then a blank and its live mark
   routing::subscription *indexed_ = nullptr, *indexed_parent_ = nullptr;
-  uint32_t readers_ = 0, leavers_ = 0, end_offset_ = 0;
+  uint64_t end_offset_ = 0;
+  uint32_t readers_ = 0, leavers_ = 0;
   bool is_shared_ = false, has_grown_ = false, is_untidy_ = false;
 };
 
@@ -115,6 +116,8 @@ public:
   /// Takes dropped messages out of the lists. O(entries); false if there were none.
   bool sweep_lists();
   bool has_removals() const { return !due_.empty(); }
+  /// Returns whether the messages of readers that have left may still take room.
+  bool is_freeing() const { return !leavers_.empty() || has_removals(); }
   void remove_records(size_t at_most);
   size_t size() const { return messages_.size(); }
   uint64_t added_bytes() const { return added_bytes_; }

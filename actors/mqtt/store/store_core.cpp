@@ -210,6 +210,7 @@ store_step store_core::work(const store_turn& turn) {
   max_payload_ = turn.max_payload;
   s_.has_later_records = turn.level >= mqtt_records.since;
   s_.share_bytes = turn.share_bytes;
+  s_.room = turn.room;
   if (loader_) {
     if (turn.is_reading) return {};
     step_budget loading;

@@ -30,6 +30,8 @@ struct store_turn {
   bool may_expire = true;                   // the clock is trusted
   level_number level = built_release.level; // of its cluster
   uint64_t share_bytes = UINT64_MAX;        // of a session
+  /// If set, a shortage of it ends sessions, and `share_bytes` bounds only withheld messages.
+  std::optional<store_room> room{};
 };
 
 struct store_step {

@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "actors/mqtt/store/channel_peer.hpp"
+#include "actors/mqtt/store/store_room.hpp"
 #include "actors/mqtt/store/subscribed_filter.hpp"
 #include "actors/mqtt/store/will_topics.hpp"
 
@@ -156,6 +158,7 @@ public:
   std::deque<reader_number> ready;
   int64_t now_ms = 0;                // Unix time
   uint64_t share_bytes = UINT64_MAX; // of a session
+  std::optional<store_room> room;    // see `store_turn`
   bool has_later_records = false;    // all replicas can read them
   reader_number last_number = 0;
   uint64_t online = 0, filters = 0, withheld = 0;
