@@ -30,6 +30,8 @@ struct store_turn {
   bool may_expire = true;                   // the clock is trusted
   level_number level = built_release.level; // of its cluster
   uint64_t share_bytes = UINT64_MAX;        // of a session
+  /// If set, a shortage of it ends sessions, and `share_bytes` bounds only withheld messages.
+  std::optional<store_room> room{};
 };
 
 struct store_step {
@@ -51,7 +53,9 @@ public:
   /// A message on `$MQTT.msgs.>`; `message.subject` is what follows that prefix.
   void on_copy(const message_parts& message, std::string_view reply);
   void on_inquiry(std::string_view bytes, std::string_view reply);
-  void on_will_retained(stream_seq will) { table_.wills().on_retained(will); }
+  void on_will_answer(stream_seq will, will_verdict verdict) {
+    table_.wills().on_answer(will, verdict);
+  }
 
   store_step work(const store_turn& turn);
   /// The last call: stages the changes that could wait.

@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -16,7 +17,9 @@
 #include <vector>
 
 #include "actors/mqtt/store/channel_peer.hpp"
+#include "actors/mqtt/store/store_room.hpp"
 #include "actors/mqtt/store/subscribed_filter.hpp"
+#include "actors/mqtt/store/will_topics.hpp"
 
 namespace troupe::mqtt {
 
@@ -65,6 +68,7 @@ struct stored_session : list_reader {
   sequence_list<flight> flights;
   sequence_list<listed_message> own; // each holds its message
   stream_seq record_at{}, progress_at{};
+  std::shared_ptr<const will_topics::topic> will_topic; // set whenever `record.will` is
 
   channel_peer* peer = nullptr; // of its holder
   std::unique_ptr<session_successor> successor;
@@ -105,6 +109,8 @@ public:
   stored_session* find(reader_number number);
   stored_session& add_session(session_record record);
   void erase(stored_session& session);
+  /// Watches the topic of the will that is now in the session's record, if there is one.
+  void watch_will(stored_session& session);
   shared_group& add_group(group_record record);
   void erase(shared_group& group);
   channel_peer& add_peer(channel_id id);
@@ -144,6 +150,7 @@ public:
   const uint64_t life;
   record_log log;
   message_pool messages;
+  will_topics watched_topics;
   std::unordered_map<reader_number, stored_session> sessions;
   std::map<std::string_view, stored_session*> by_client_id;
   std::map<reader_number, shared_group> groups;
@@ -151,6 +158,7 @@ public:
   std::deque<reader_number> ready;
   int64_t now_ms = 0;                // Unix time
   uint64_t share_bytes = UINT64_MAX; // of a session
+  std::optional<store_room> room;    // see `store_turn`
   bool has_later_records = false;    // all replicas can read them
   reader_number last_number = 0;
   uint64_t online = 0, filters = 0, withheld = 0;
