@@ -14,9 +14,7 @@ stream_intake::stream_intake(stream_core& core, const stream_facts& facts,
 void stream_intake::publish(const published_message& m, std::int64_t now, held_answers& out) {
   if (backlog_.empty() && !core_.is_on_hold() && !awaits_room() && !take(m, now, out)) return;
   if (is_backlog_full()) return refuse(m, make_api_error(api_errc::stream_too_many_requests), out);
-  backlog_.push_back({std::string(m.subject), std::string(m.reply), std::string(m.headers),
-                      std::string(m.body), m.senders, m.stamp});
-  backlog_bytes_ += backlog_.back().bytes();
+  backlog_.push(m);
   if (core_.is_on_hold()) left_from_hold_ = backlog_.size();
 }
 
@@ -66,19 +64,21 @@ void stream_intake::refuse(const published_message& m, const api_error& why, hel
 }
 
 void stream_intake::give_back_waiting(const std::function<void(const published_message&)>& take) {
-  for (const waiting_message& m : std::exchange(backlog_, {}))
-    if (m.senders == nullptr) take(m.view());
-  backlog_bytes_ = left_from_hold_ = 0;
+  for (message_backlog all = std::exchange(backlog_, {}); !all.empty(); all.pop())
+    if (all.front().senders == nullptr) take(all.front());
+  left_from_hold_ = 0;
 }
 
 std::size_t stream_intake::refuse_waiting(const api_error& why, bool has_successor,
                                           held_answers& out) {
-  std::list<waiting_message> all = std::exchange(backlog_, {});
-  if (has_successor) all.remove_if([](const waiting_message& m) { return m.senders != nullptr; });
-  backlog_bytes_ = left_from_hold_ = 0;
-  for (const waiting_message& m : all)
-    refuse(m.view(), why, out);
-  return all.size();
+  left_from_hold_ = 0;
+  std::size_t refused = 0;
+  for (message_backlog all = std::exchange(backlog_, {}); !all.empty(); all.pop()) {
+    if (has_successor && all.front().senders != nullptr) continue;
+    refuse(all.front(), why, out);
+    ++refused;
+  }
+  return refused;
 }
 
 std::int64_t stream_intake::next_due() const {
@@ -108,18 +108,16 @@ blocking_work stream_intake::advance(std::int64_t now, held_answers& out) {
 }
 
 blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) {
-  for (step_budget budget; budget && !backlog_.empty() && !awaits_room(); backlog_.pop_front()) {
-    const waiting_message& m = backlog_.front();
+  for (step_budget budget; budget && !backlog_.empty() && !awaits_room(); backlog_.pop()) {
+    const published_message m = backlog_.front();
     const std::uint64_t waits = core_.store().page_waits();
-    const auto missing = take(m.view(), now, out);
+    const auto missing = take(m, now, out);
     if (backlog_reads_.is_hopeless(missing, core_.clock().steady(now),
                                    core_.store().page_waits() > waits))
-      refuse(m.view(), make_api_error(api_errc::stream_store_failed, "the disk cannot be read"),
-             out);
+      refuse(m, make_api_error(api_errc::stream_store_failed, "the disk cannot be read"), out);
     else if (missing) return load(*missing);
     core_.zones().trim();
-    budget.spend(1 + m.bytes() / 1024);
-    backlog_bytes_ -= m.bytes();
+    budget.spend(1 + message_backlog::bytes_of(m) / 1024);
     if (left_from_hold_ > 0) --left_from_hold_;
   }
   return {};

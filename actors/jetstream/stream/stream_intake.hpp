@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,15 +17,10 @@
 #include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/stream/atomic_batches.hpp"
 #include "actors/jetstream/stream/fast_batches.hpp"
+#include "actors/jetstream/stream/message_backlog.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
 
 namespace troupe::jetstream {
-
-struct published_message {
-  std::string_view subject, reply, headers, body;
-  sender_table* senders = nullptr; // has accepted `stamp`; nullptr: there is none
-  publish_stamp stamp{};
-};
 
 /// What the checks make of a message, for its trace.
 struct publish_forecast {
@@ -51,9 +45,9 @@ public:
   void set_awaits_successor(bool on) { awaits_successor_ = on; }
   /// A refusal would overtake the messages that wait for a read.
   bool has_backlog() const { return !backlog_.empty(); }
-  bool is_backlog_full() const { return backlog_bytes_ > max_backlog_bytes; }
+  bool is_backlog_full() const { return backlog_.bytes() > max_backlog_bytes; }
   /// Returns whether publishers have to be held back, so that the backlog does not get full.
-  bool is_backlog_long() const { return backlog_bytes_ > max_backlog_bytes / 4; }
+  bool is_backlog_long() const { return backlog_.bytes() > max_backlog_bytes / 4; }
   /// Returns whether messages still wait that have arrived while the core was on hold.
   bool is_catching_up() const { return left_from_hold_ > 0; }
   bool has_atomic_batches() const { return atomic_.has_open(); }
@@ -74,16 +68,6 @@ public:
 private:
   static constexpr std::size_t max_backlog_bytes = 32 << 20;
 
-  struct waiting_message {
-    std::string subject, reply, headers, body;
-    sender_table* senders = nullptr;
-    publish_stamp stamp{};
-    published_message view() const { return {subject, reply, headers, body, senders, stamp}; }
-    std::size_t bytes() const {
-      return sizeof(*this) + subject.size() + reply.size() + headers.size() + body.size();
-    }
-  };
-
   bool awaits_room() const { return awaits_successor_ && !core_.usage().server_has_room(); }
   /// Returns the argument for load() if the message has to wait.
   std::optional<stream_seq> take(const published_message& published, std::int64_t now,
@@ -101,8 +85,7 @@ private:
 
   /// The first one waits for a counter's value, a time zone or its rollup; the others keep their
   /// order.
-  std::list<waiting_message> backlog_;
-  std::size_t backlog_bytes_ = 0;
+  message_backlog backlog_;
   std::size_t left_from_hold_ = 0; // the first ones of the backlog
   read_attempts backlog_reads_, core_reads_;
   std::int64_t core_paused_until_ = 0; // steady
