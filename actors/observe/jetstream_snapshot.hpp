@@ -35,6 +35,7 @@ struct stream_snapshot {
   std::map<std::string, restart_record> restarted_consumers{}; // the first few
   std::map<std::string, job_snapshot> jobs{};                  // of consumers with such options
   std::vector<held_key> keys{};                                // of the consumer that a query names
+  std::vector<consumer_info> direct_consumers{};               // of mirrors and sources
 
   /// A replica that does not lead. Its consumers are stored state, without pending counts.
   bool is_follower() const {

@@ -16,14 +16,12 @@ using observe::jetstream_snapshot;
 constexpr int64_t jsz_accounts_per_page = 1024;
 
 void write_consumer_details(json_writer& w, const jsz_options& options,
-                            const std::vector<consumer_info>& consumers, bool direct) {
-  const auto is_wanted = [&](const consumer_info& c) { return c.config.direct == direct; };
-  if (std::ranges::none_of(consumers, is_wanted)) return;
-  w.key(direct ? "direct_consumer_detail" : "consumer_detail");
+                            const std::vector<consumer_info>& consumers, const char* key) {
+  if (consumers.empty()) return;
+  w.key(key);
   w.begin_array();
   for (const consumer_info& consumer : consumers)
-    if (is_wanted(consumer))
-      options.config ? write_json(w, consumer) : write_json_without_config(w, consumer);
+    options.config ? write_json(w, consumer) : write_json_without_config(w, consumer);
   w.end_array();
 }
 
@@ -67,9 +65,9 @@ void write_stream_detail(json_writer& w, const jsz_options& options,
   if (info.cluster) object("cluster", *info.cluster);
   if (options.config) object("config", info.config);
   object("state", info.state);
-  if (options.consumers) write_consumer_details(w, options, stream.consumers, false);
+  if (options.consumers) write_consumer_details(w, options, stream.consumers, "consumer_detail");
   if (options.consumers && options.direct_consumers)
-    write_consumer_details(w, options, stream.consumers, true);
+    write_consumer_details(w, options, stream.direct_consumers, "direct_consumer_detail");
   write_origins(w, info);
   if (options.raft && info.cluster && !info.cluster->name.empty())
     write_replica_groups(w, options, stream, *info.cluster);

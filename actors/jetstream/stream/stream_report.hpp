@@ -34,7 +34,12 @@ public:
     auto at = all.lower_bound(next_);
     for (std::size_t n = 0; at != all.end() && n < consumers_at_once; ++at, ++n) {
       const consumer_core& one = at->second;
-      if (one.config().direct) continue;
+      if (one.config().direct) {
+        if (!only_busy_)
+          out_->direct_consumers.push_back(
+              consumers.find(at->first)->info(out_->info.ts.unix_ns()));
+        continue;
+      }
       const bool has_jobs = add_jobs(one);
       if (!only_busy_ || !one.is_idle() || one.has_ignored_options() || has_jobs)
         out_->consumers.push_back(consumers.find(at->first)->info(out_->info.ts.unix_ns()));
