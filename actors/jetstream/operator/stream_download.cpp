@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/jetstream/config_difference.hpp"
+#include "protocol/jetstream/history_check.hpp"
 #include "storage/backup/archive_documents.hpp"
 #include "storage/backup/part_chain.hpp"
 #include "storage/backup/retention.hpp"
@@ -14,6 +15,7 @@ namespace {
 
 using storage::backup_part;
 using storage::saved_stream;
+using verdict = history_check::verdict;
 
 /// Bounds each manifest, also in a directory that keeps all runs.
 constexpr std::size_t most_chain_parts = 1000;
@@ -61,8 +63,13 @@ private:
     part_.from = earlier != nullptr ? earlier->anchor : 0;
     const auto added = fetch();
     if (!added) return added.error();
+    // The counts of an increment add up only within one history.
+    const verdict history = earlier != nullptr ? check_history(*added, *earlier) : verdict::same;
+    if (history == verdict::rewound)
+      warn("it is saved in full, since its sequences have gone back: the last run had come to "
+           + std::to_string(earlier->last_seq));
+    if (history != verdict::same) return false;
     if (auto ok = compare(stream, *added); !ok) return ok.error();
-    if (earlier != nullptr && !continues(*added, *earlier)) return false;
     extend_chain(*added, earlier);
     const auto checked = storage::check_chain(
         set_, next_, [this](stream_seq at) { out_.show("comparing ", next_, value(at)); });
@@ -163,23 +170,31 @@ private:
     return time;
   }
 
-  /// False if the stream's history has changed: a rescue, a restore or the restart of a memory
-  /// stream reuses sequences. Compares the time of the newest message that both sides have.
-  bool continues(const part_content& added, const saved_stream& earlier) {
+  /// Compares the newest message that both sides have. `undecided`: the earlier runs cannot be
+  /// continued for another reason.
+  verdict check_history(const part_content& added, const saved_stream& earlier) {
     const stream_state& state = added.head.state;
+    const auto judge = [&](const history_anchor& saved, std::int64_t time) {
+      history_check check({earlier.last_seq, saved});
+      check.on_report({state.last_seq, time});
+      return check.result();
+    };
+    const bool has_anchor = added.first == earlier.anchor;
+    const verdict by_anchor =
+        judge({earlier.anchor, earlier.anchor_time}, has_anchor ? added.first_time : 0);
+    if (by_anchor == verdict::rewound) return by_anchor;
     const std::uint64_t kept = added.head.messages_before(earlier.anchor);
-    if (state.last_seq < earlier.last_seq || kept > earlier.messages
-        || (kept > 0 && state.first_seq < earlier.parts.front().first))
-      return false;
-    if (added.first == earlier.anchor) return added.first_time == earlier.anchor_time;
-    if (kept == 0) return true;
+    if (kept > earlier.messages || (kept > 0 && state.first_seq < earlier.parts.front().first))
+      return verdict::rewound;
+    if (has_anchor || kept == 0) return verdict::same;
     std::uint64_t newest = earlier.anchor - 1;
     for (auto gap = added.head.gaps.rbegin(); gap != added.head.gaps.rend(); ++gap)
       if (value(gap->first) <= newest && newest < value(end_of(*gap)))
         newest = value(gap->first) - 1;
     const auto body = server_.call(message_query(earlier.name, newest));
     const auto message = body ? read_foreign_message(*body) : body.error();
-    return message && message->time == saved_time_of(earlier, newest);
+    return message ? judge({newest, saved_time_of(earlier, newest)}, message->time)
+                   : verdict::undecided;
   }
 
   api_client& server_;
