@@ -388,6 +388,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A mirror or source cannot read its origin"
           runbook_url: docs/troubleshooting.md#source_failed
+      - alert: TroupeSourceBlocked
+        expr: troupe_problems{kind="source_blocked"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A mirror or source cannot store its origin's messages"
+          runbook_url: docs/troubleshooting.md#source_blocked
+      - alert: TroupeOriginRewound
+        expr: troupe_problems{kind="origin_rewound"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The origin of a mirror or source has lost messages"
+          runbook_url: docs/troubleshooting.md#origin_rewound
       - alert: TroupeConsumerStalled
         expr: troupe_problems{kind="consumer_stalled"} > 0
         for: 5m

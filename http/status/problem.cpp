@@ -155,6 +155,13 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "Consume or purge its messages, or raise the limit with `nats stream edit`."},
     {"source_failed", "warning", "",
      "Check that the origin stream exists and that this account can reach it."},
+    {"source_blocked", "warning", "",
+     "Let its consumers catch up, or raise the limit that the reason names. The messages wait in "
+     "the origin, within that stream's limits."},
+    {"origin_rewound", "warning", "times",
+     "Find out why the origin has lost messages: an old disk, a restore, or the restart of a "
+     "memory "
+     "stream. The copy keeps those that it had."},
     {"consumer_stalled", "warning", "",
      "Start or repair the application that reads it, or delete the consumer if it is no longer "
      "needed."},

@@ -67,6 +67,8 @@ enum class problem_kind : uint8_t {
   disk_slow,
   stream_full,
   source_failed,
+  source_blocked,
+  origin_rewound,
   consumer_stalled,
   consumer_lagging,
   acks_dropped,

@@ -294,6 +294,20 @@ private:
     f.cid = c.cid;
   }
 
+  void check_origin(const stream_source_info& origin, const std::string& stream) {
+    if (origin.error)
+      add(origin.is_blocked ? kind::source_blocked : kind::source_failed,
+          stream + (origin.is_blocked ? " cannot store the messages of " : " cannot read from ")
+              + go_quote(origin.name),
+          origin.error->description)
+          .patience = origin_patience;
+    if (origin.new_histories == 0) return;
+    add_counter(kind::origin_rewound, origin.new_histories,
+                stream + " has found a new history in its origin " + go_quote(origin.name),
+                origin.last_new_history);
+    found_.back().variant = origin.external.value_or(external_stream{}).api + origin.filter_subject;
+  }
+
   void check_link(const link_state& link) {
     const size_t first = found_.size();
     const std::string name = fmt::format("The {} link to {}", link.kind, go_quote(link.peer));
@@ -403,14 +417,9 @@ private:
             by_count ? fmt::format("it has reached max_msgs of {}", config.max_msgs)
                      : fmt::format("it has reached max_bytes of {}", config.max_bytes));
     }
-    const auto check_origin = [&](const stream_source_info& origin) {
-      if (origin.error)
-        add(kind::source_failed, title(" cannot read from " + go_quote(origin.name)),
-            origin.error->description)
-            .patience = origin_patience;
-    };
-    if (stream.info.mirror) check_origin(*stream.info.mirror);
-    std::ranges::for_each(stream.info.sources, check_origin);
+    if (stream.info.mirror) check_origin(*stream.info.mirror, title(""));
+    for (const stream_source_info& origin : stream.info.sources)
+      check_origin(origin, title(""));
     check_options(options_of(config).ignored, title(""));
     for (const consumer_info& consumer : stream.consumers) {
       const size_t of_consumer = found_.size();

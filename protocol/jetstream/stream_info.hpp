@@ -52,6 +52,10 @@ struct stream_source_info {
   std::optional<api_error> error;
   std::string filter_subject;
   std::vector<transform_config> subject_transforms;
+  // For the status, and not in the JSON.
+  bool is_blocked = false;    // `error` is this stream's refusal of the next message
+  uint64_t new_histories = 0; // how often it has found its origin rewound or created anew
+  std::string last_new_history{};
 };
 
 struct stream_alternate {

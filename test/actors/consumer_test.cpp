@@ -495,7 +495,7 @@ TEST_CASE_METHOD(consumer_bench, "source: waits for what a slow line still bring
 
   // An answer with nothing before it: the consumer is gone.
   sources.on_message(next_request().reply, {}, now, out);
-  CHECK(next_request().body.find(R"("opt_start_seq":3)") != std::string::npos);
+  CHECK(next_request().headers.find("Troupe-Position: 2 2 1") != std::string::npos);
 }
 
 TEST_CASE_METHOD(consumer_bench, "source: many begin in passes, which tell the changed inboxes") {
@@ -540,20 +540,20 @@ TEST_CASE_METHOD(consumer_bench, "source: asks again after a gap or silence, and
       source.on_time(now = std::max(now, source.next_deadline()));
     source.on_message(
         {"", "", "", R"({"config":{"ack_policy":"none"},"delivered":{"stream_seq":0}})"}, now, out);
-    return notices.front().body.find(text) != std::string::npos;
+    return (notices.front().headers + notices.front().body).find(text) != std::string::npos;
   };
   CHECK(asks_for(R"("deliver_policy":"all")"));
   source.on_message({"a", "$JS.ACK.O.c.1.5.1.1.9", "", "x"}, now, out);
   source.on_message({"a", "$JS.ACK.O.c.1.7.3.1.9", "", "x"}, now, out);
   CHECK(store().state().messages == 1);
-  CHECK(asks_for(R"("opt_start_seq":6)"));
+  CHECK(asks_for("Troupe-Position: 5 5 1"));
   source.on_message({"a", "$JS.API.STREAM.DELETE.S", flow_control_headers, ""}, now, out);
   CHECK(out.empty());
   const int64_t heard = now;
   source.on_time(now = source.next_deadline());
   CHECK(now == later_by(heard, 10s));
   source.on_probe_answered(now);
-  CHECK(asks_for(R"("opt_start_seq":6)"));
+  CHECK(asks_for("Troupe-Position: 5 5 1"));
 
   const auto error_after_heartbeat = [&](std::string_view stalled_on) {
     source.on_message({"a", "", heartbeat_headers(0, 5, stalled_on), ""}, now, out);

@@ -37,6 +37,21 @@ struct surveyed_node : survey {
 
 } // namespace
 
+TEST_CASE("status: a source that is full, or whose origin is rewound, has advice of its own",
+          "[http]") {
+  surveyed_node node;
+  const auto all = std::make_shared<observe::jetstream_snapshot>();
+  node.jetstream = all;
+  auto& source = all->accounts.emplace_back().streams.emplace_back().info.sources.emplace_back();
+  source.error = make_api_error(api_errc::stream_store_failed, "maximum messages exceeded");
+  source.is_blocked = true;
+  node.after(0s);
+  CHECK(node.after(2s) == "source_blocked");
+  source = {.new_histories = 1};
+  CHECK(node.after(1s) == "origin_rewound");
+  CHECK(node.after(1h).empty());
+}
+
 TEST_CASE("status: a consumer stalls without acks, and lags in spite of them", "[http]") {
   surveyed_node node;
   consumer_info& c = node.add_consumer();

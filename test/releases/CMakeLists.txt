@@ -19,4 +19,4 @@ endfunction()
 file(GLOB release_modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
 list(REMOVE_ITEM release_modules test_hanging_disk.py)
 troupe_release_tests(0.1.0 ${release_modules})
-troupe_release_tests(0.2.0 test_upgrade.py test_mixed.py test_hanging_disk.py) # the other modules test what level 2 has changed
+troupe_release_tests(0.2.0 test_upgrade.py test_mixed.py test_hanging_disk.py test_sources.py) # the other modules test what level 2 has changed

@@ -169,6 +169,17 @@ class Released(StoreCase):
         found = [line for line in dump(self.store, "-c", keys) if line["type"] == "consumer"]
         self.assertEqual([[c["name"], c["ack_floor"], c["pending"]] for c in found], expected["consumers"])
 
+    def test_a_checkpoint_with_anchors_an_edit_and_a_consumer_to_delete(self) -> None:
+        """ALL has copied and purged the three messages of S, across an edit. Its source FAR was removed while nobody answered."""
+        subprocess.run(["tar", "-xzf", pathlib.Path(__file__).parent / "golden/stores/sources-1.tar.gz", "-C", self.store], check=True)
+        server = self.serve_with()
+        a, far = Asker(self, server), self.client(server)
+        far.send("SUB far.API.> 1\r\n")
+        a.publish("s.b", "4")
+        copy = wait_until(lambda: a.api("STREAM.MSG.GET.ALL", {"seq": 4}).get("message"), "the next copy")
+        self.assertEqual(copy["data"], "NA==")
+        self.assertIn(b"far.API.CONSUMER.DELETE.FAR.JS_SRC_", far.read_op())
+
     def test_format_1_plain(self) -> None:
         self.check_release("format-1.tar.gz", "plain", "")
 

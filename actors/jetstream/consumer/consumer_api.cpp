@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/consumer/copy_position.hpp"
 #include "config/version.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/confinement.hpp"
@@ -259,6 +260,24 @@ consumer_answer confirm_change(const consumer_call& call, consumer_set& consumer
   return {consumer_response(call.subject.call, info), consumer->is_stored(), progress.headers};
 }
 
+/// Puts the stream's identity, and its report on the position of a mirror or source, into the
+/// headers of the response. Returns an answer if the call cannot go on.
+std::optional<consumer_answer> describe_origin(const consumer_call& call, consumer_set& consumers,
+                                               bool refuses_other_identity) {
+  const std::string identity = stream_identity(call.facts.created);
+  const std::string_view expected = find_header(call.headers, stream_identity_header).value_or("");
+  if (refuses_other_identity && !expected.empty() && expected != identity)
+    return refused(call, make_api_error(api_errc::consumer_stream_identity_mismatch, identity));
+  std::optional<history_report>& report = call.progress.history;
+  if (const auto missing = report_on_position(call.headers, consumers.stream().store(), report))
+    return after(answer<stream_seq>{{}, {}, missing});
+  header_builder headers;
+  headers.add(stream_identity_header, identity);
+  if (report) headers.add(history_report_header, to_text(*report));
+  call.progress.headers = headers.finish();
+  return std::nullopt;
+}
+
 consumer_answer create_consumer(const consumer_call& call, consumer_set& consumers) {
   consumer_progress& progress = call.progress;
   const bool is_large = call.body.size() > create_bytes_per_step;
@@ -274,14 +293,8 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
   if (auto why = check_consumer_request(call.subject, asked, call.facts.is_clustered()))
     return refused(call, *why);
   consumer_config& config = asked.config;
-  if (config.direct || config.sourcing) {
-    const std::string identity = stream_identity(call.facts.created);
-    const std::string_view expected =
-        find_header(call.headers, stream_identity_header).value_or("");
-    if (!expected.empty() && expected != identity)
-      return refused(call, make_api_error(api_errc::consumer_stream_identity_mismatch, identity));
-    call.progress.headers = header_builder{}.add(stream_identity_header, identity).finish();
-  }
+  if (config.direct || config.sourcing)
+    if (auto unfinished = describe_origin(call, consumers, true)) return std::move(*unfinished);
   if (config.sourcing) fit_sourcing(config, consumers);
   if (is_beyond_scope(call, config.name, consumers)) return refused(call, foreign_consumer_error());
   if (consumers.offline().contains(config.name))
@@ -305,15 +318,18 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
     return later();
   }
   if (auto why = check_rules(call, asked, consumers, consumer)) return refused(call, *why);
+  const copy_position copy(call.headers, progress.history);
   if (consumer != nullptr) {
     consumers.update(*consumer, config);
-    if (config.sourcing) consumers.reset(*consumer, consumer->ack_floor() + 1);
+    if (config.sourcing) consumers.reset(*consumer, copy.restart_of(consumer->ack_floor()));
   } else {
     const answer<stream_seq> start = start_of(config, consumers.stream(), call.progress);
     if (!start.value) return after(start);
     if (config.name.empty()) config.name = consumers.unused_name();
     if (replaces) consumers.remove(config.name);
-    consumer = &consumers.create(config.name, config, *start.value, std::move(progress.filters));
+    const stream_seq first = std::max(copy.start_of(*start.value, config.is_durable(), call.now),
+                                      consumers.stream().store().totals().first);
+    consumer = &consumers.create(config.name, config, first, std::move(progress.filters));
   }
   progress.changed = consumer->name();
   if (!is_large) return confirm_change(call, consumers);
@@ -434,12 +450,11 @@ consumer_answer reset_consumer(const consumer_call& call, consumer_set& consumer
   } else if (config.deliver != deliver_policy::all) {
     return invalid("not allowed");
   }
+  if (find_header(call.headers, stream_identity_header))
+    if (auto unfinished = describe_origin(call, consumers, false)) return std::move(*unfinished);
   consumers.reset(consumer, from);
   call.progress.changed = consumer.name();
   call.progress.reset_to = from;
-  if (find_header(call.headers, stream_identity_header))
-    call.progress.headers =
-        header_builder{}.add(stream_identity_header, stream_identity(call.facts.created)).finish();
   return confirm_change(call, consumers);
 }
 

@@ -11,6 +11,7 @@
 #include "actors/jetstream/consumer/consumer_limits.hpp"
 #include "actors/jetstream/consumer/consumer_set.hpp"
 #include "protocol/jetstream/api_subject.hpp"
+#include "protocol/jetstream/history_check.hpp"
 
 namespace troupe::jetstream {
 
@@ -34,6 +35,7 @@ struct consumer_progress {
   // For the start of a new consumer.
   std::optional<lasts_range_search> lasts;
   std::optional<time_start_search> by_time;
+  std::optional<history_report> history; // on the position of a mirror or source
 
   std::string changed; // this consumer is changed, and only the answer is left
   std::string headers; // of that answer

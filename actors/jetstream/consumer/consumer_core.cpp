@@ -351,9 +351,13 @@ void consumer_core::on_flow_reply(std::string_view subject, std::string_view hea
   if (!window_.confirm(subject)) return;
   wake();
   if (config_.ack != ack_policy::flow_control) return;
-  const std::uint64_t last =
-      parse_sequence_text(find_header(headers, "Nats-Last-Stream").value_or("0"));
-  if (last != UINT64_MAX) acknowledge(stream_seq{last}, now);
+  const auto number = [headers](std::string_view name) {
+    return parse_sequence_text(find_header(headers, name).value_or("0"));
+  };
+  // A source that counts more deliveries than there were speaks of an earlier history.
+  if (number("Nats-Last-Consumer") > value(ledger_.delivered().consumer)) return;
+  if (const std::uint64_t last = number("Nats-Last-Stream"); last != UINT64_MAX)
+    acknowledge(stream_seq{last}, now);
 }
 
 void consumer_core::set_bound(bool bound, std::int64_t now) {

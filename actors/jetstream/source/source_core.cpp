@@ -11,7 +11,6 @@
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/sourcing_name.hpp"
 #include "protocol/jetstream/value_text.hpp"
-#include "protocol/subject/account_functions.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe::jetstream {
@@ -25,11 +24,13 @@ constexpr auto first_pause = 20ms;
 constexpr unsigned most_doublings = 8; // some five seconds
 constexpr unsigned beats_of_a_stall = 3;
 constexpr std::uint64_t near_the_end = 10;
+/// Sources that the limit of the backlogs has cut off return one by one, each with a new window.
+constexpr auto return_spacing = 100ms, return_poll = 1000ms;
 /// Leaves room below the highest sequence that can be stored, whatever an origin claims.
 constexpr std::uint64_t highest_origin_sequence = INT64_MAX / 2;
 
 struct consumer_created {
-  std::uint64_t starts_after = 0;
+  std::uint64_t starts_after = 0, pending = 0;
   std::int64_t heartbeat_ns = 0;
   bool acks_by_flow_control = false;
 };
@@ -39,7 +40,8 @@ std::optional<consumer_created> read_consumer_created(const api_response& info) 
   if (!start.is_number() || start.number() > highest_origin_sequence
       || !config["ack_policy"].is_text())
     return std::nullopt;
-  return consumer_created{start.number(), config["idle_heartbeat"].signed_number(),
+  return consumer_created{start.number(), info["num_pending"].number(),
+                          config["idle_heartbeat"].signed_number(),
                           config["ack_policy"].text() == "flow_control"};
 }
 
@@ -57,10 +59,16 @@ bool is_reply_of_other_origin(const stream_source& source, std::string_view repl
   return tokens.size() < 3 || tokens[tokens.size() - 3] != source.name;
 }
 
+bool has_to_wait(const publish_result& how) {
+  return how.what == publish_result::outcome::refused
+         || how.what == publish_result::outcome::needs_read;
+}
+
 } // namespace
 
 source_core::source_core(source_host& host, stream_source config, bool is_mirror)
-    : host_(host), config_(std::move(config)), is_mirror_(is_mirror), at_{source_key(config_)},
+    : host_(host), config_(std::move(config)), is_mirror_(is_mirror),
+      progress_({.key = source_key(config_), .start = source_start(config_)}, host.replaced),
       is_named_by_key_(has_siblings()) {
   for (const transform_config& one : config_.subject_transforms)
     if (!one.dest.empty())
@@ -74,15 +82,29 @@ source_core::source_core(source_host& host, stream_source config, bool is_mirror
   deadline_ = never;
 }
 
-void source_core::resume_at(const source_position& at) {
-  at_.sequence = at.sequence;
-  at_.identity = at.identity;
+void source_core::set_start(const stream_source& config) {
+  config_.opt_start_seq = config.opt_start_seq;
+  config_.opt_start_time = config.opt_start_time;
+  progress_.state.start = source_start(config);
+}
+
+void source_core::resume_at(const source_state& saved) {
+  progress_.state.at = saved.at;
+  progress_.state.identity = saved.identity;
+  progress_.state.edit = saved.edit;
 }
 
 stream_source_info source_core::info(std::int64_t now) const {
-  const std::chrono::nanoseconds active{last_heard_ == 0 ? -1 : now - last_heard_};
-  return {config_.name,           config_.external,          lag_, active, error_,
-          config_.filter_subject, config_.subject_transforms};
+  return {.name = config_.name,
+          .external = config_.external,
+          .lag = has_backlog() ? undelivered_ + backlog_.size() : lag_,
+          .active = std::chrono::nanoseconds{last_heard_ == 0 ? -1 : now - last_heard_},
+          .error = refusal_ ? refusal_ : error_,
+          .filter_subject = config_.filter_subject,
+          .subject_transforms = config_.subject_transforms,
+          .is_blocked = refusal_.has_value(),
+          .new_histories = new_histories_,
+          .last_new_history = last_new_history_};
 }
 
 // Asking for a consumer.
@@ -105,23 +127,41 @@ const std::string& source_core::consumer_name() {
 
 std::string source_core::stable_name() const {
   return sourcing_name({host_.stream.config().name, host_.account, host_.domain, is_mirror_},
-                       is_named_by_key_ ? at_.key : std::string());
+                       is_named_by_key_ ? state().key : std::string());
+}
+
+std::string source_core::deletion_request() {
+  if (config_.consumer || phase_ == phase::halted || !is_durable_.value_or(true)) return {};
+  return deletion_subject() + "." + consumer_name();
+}
+
+/// A mirror has its origin's sequences and times, so its store has the position and the anchor.
+void source_core::take_mirror_position() {
+  const storage::stream_store& store = host_.stream.store();
+  const storage::store_state own = store.totals();
+  history_position& at = progress_.state.at;
+  const bool has_anchor = at.has_exact_anchor() && at.anchor.sequence == value(own.last);
+  at.sequence = value(own.last);
+  if (at.sequence < config_.opt_start_seq) at = {}; // it has only skipped to its start
+  else if (!has_anchor)
+    at.anchor = {at.sequence + (store.contains(own.last) ? 0 : 1), own.last_time};
 }
 
 void source_core::choose_start(consumer_config& c) const {
-  const storage::store_state own = host_.stream.store().totals();
-  std::int64_t not_before = at_.sequence == 0 ? start_time_ : 0;
-  if (new_identity_ && at_.sequence > 0 && at_.sequence >= config_.opt_start_seq)
-    not_before = own.last_time; // the messages of a batch share their time
-  else c.opt_start_seq = at_.sequence > 0 ? at_.sequence + 1 : config_.opt_start_seq;
-  if (c.opt_start_seq > 0) {
-    c.deliver = deliver_policy::by_start_sequence;
-    return;
+  const history_position& at = state().at;
+  if (at.sequence == 0) {
+    c.opt_start_seq = config_.opt_start_seq;
+    if (c.opt_start_seq == 0) c.opt_start_time = config_.opt_start_time;
+    if (c.opt_start_seq == 0 && start_time_ > 0
+        && (!c.opt_start_time || c.opt_start_time->unix_ns() < start_time_))
+      c.opt_start_time = api_time::at(start_time_);
+  } else if (at.anchor.time != 0 && !asks_by_sequence_) {
+    c.opt_start_time = api_time::at(at.anchor.time);
+  } else {
+    c.opt_start_seq = at.has_exact_anchor() ? at.anchor.sequence : at.sequence + 1;
   }
-  c.opt_start_time = config_.opt_start_time;
-  if (not_before > 0 && (!c.opt_start_time || c.opt_start_time->unix_ns() < not_before))
-    c.opt_start_time = api_time::at(not_before);
-  if (c.opt_start_time) c.deliver = deliver_policy::by_start_time;
+  if (c.opt_start_seq > 0) c.deliver = deliver_policy::by_start_sequence;
+  else if (c.opt_start_time) c.deliver = deliver_policy::by_start_time;
 }
 
 consumer_config source_core::wanted_consumer() {
@@ -147,29 +187,36 @@ consumer_config source_core::wanted_consumer() {
   return c;
 }
 
-std::string source_core::new_reply_subject(const std::string& consumer) {
-  std::string subject = "$JSC.R.";
-  if (host_.formats->scoped_replies.load(std::memory_order_relaxed))
-    subject += (host_.domain.empty() ? "_" : host_.domain) + "." + account_hash(host_.account) + "."
-               + config_.name + "." + consumer + ".";
-  return subject + host_.ids.next();
+bool source_core::may_ask(std::int64_t now) {
+  if (!is_cut_off_) return true;
+  if (now < host_.next_return || host_.backlog_bytes > host_.max_backlog_bytes / 4 * 3) {
+    deadline_ = later_by(now, return_poll);
+    return false;
+  }
+  host_.next_return = later_by(now, return_spacing);
+  is_cut_off_ = false;
+  return true;
 }
 
 void source_core::ask(std::int64_t now) {
-  if (is_mirror_) at_.sequence = value(host_.stream.store().totals().last);
+  if (!may_ask(now)) return;
+  if (is_mirror_) take_mirror_position();
+  refusal_.reset();
   phase_ = phase::asking;
   deadline_ = later_by(now, answer_patience);
   header_builder headers;
-  headers.add(stream_identity_header, new_identity_ ? std::string() : at_.identity);
+  headers.add(stream_identity_header, state().identity);
+  if (state().at.sequence > 0) headers.add(history_position_header, to_text(state().at));
   if (config_.consumer) {
-    inbox_ = new_reply_subject(config_.consumer->name);
+    inbox_ = host_.new_reply_subject(config_.name, config_.consumer->name);
     deliver_subject_ = config_.consumer->deliver_subject;
     request_ = {
         api_subject("RESET") + "." + config_.consumer->name, headers.finish(), {}, inbox_, true};
     return host_.port.post(request_);
   }
   const consumer_config wanted = wanted_consumer();
-  inbox_ = new_reply_subject(wanted.name);
+  if (!has_consumer()) host_.consumers.claim(deletion_request()); // the response may get lost
+  inbox_ = host_.new_reply_subject(config_.name, wanted.name);
   deliver_subject_ = wanted.deliver_subject;
   if (wanted.sourcing) headers.add("Nats-Required-Api-Level", "4");
   if (only_reads_origin(host_.stream.config(), config_.name))
@@ -185,7 +232,8 @@ void source_core::ask(std::int64_t now) {
 /// in a form that every origin refuses.
 void source_core::probe() {
   if (probe_inbox_.empty())
-    probe_inbox_ = new_reply_subject(config_.consumer ? config_.consumer->name : consumer_name());
+    probe_inbox_ = host_.new_reply_subject(config_.name, config_.consumer ? config_.consumer->name
+                                                                          : consumer_name());
   header_builder headers;
   headers.add("Nats-Required-Api-Level", "1000000");
   host_.port.post({request_.to, headers.finish(), "{}", probe_inbox_, true});
@@ -193,24 +241,29 @@ void source_core::probe() {
 
 void source_core::on_siblings_changed() {
   if (phase_ == phase::halted || is_named_by_key_ == has_siblings()) return;
-  // The old consumer keeps the origin's messages until the new one is there.
-  former_name_ = consumer_name();
+  if (const std::string old = deletion_request(); !old.empty()) host_.consumers.release(old);
   is_named_by_key_ = has_siblings();
   consumer_name_.clear();
+  is_durable_.reset();
   retry({}, 0);
 }
 
-void source_core::delete_consumer(const std::string& name) {
-  if (!config_.consumer && phase_ != phase::halted)
-    host_.port.post({api_subject("DELETE") + "." + name, {}, {}, new_reply_subject(name)});
+void source_core::end(bool has_successor) {
+  host_.backlog_bytes -= std::exchange(backlog_, {}).bytes();
+  const std::string request = deletion_request();
+  if (request.empty()) return;
+  if (has_successor) host_.consumers.release(request);
+  else host_.consumers.remove(host_, request);
 }
 
 void source_core::on_answer(const published_message& m, std::int64_t now) {
+  const bool was_by_time = !std::exchange(asks_by_sequence_, false) && state().at.anchor.time != 0;
   if (m.body.empty()) return retry(setup_error("no responders for " + api_subject("CREATE")), now);
   const api_response answer(m.body);
   if (const auto& why = answer.refusal()) {
     origin_is_old_ = answer.lacks_sourcing();
-    return on_refusal(*why, now);
+    if (is(*why, api_errc::consumer_stream_identity_mismatch)) on_new_identity();
+    return retry(*why, now);
   }
   const std::optional<consumer_created> made = read_consumer_created(answer);
   if (!made) return retry(setup_error("invalid consumer create response"), now);
@@ -218,21 +271,29 @@ void source_core::on_answer(const published_message& m, std::int64_t now) {
     return retry(make_api_error(is_mirror_ ? api_errc::mirror_consumer_requires_ack_fc
                                            : api_errc::source_consumer_requires_ack_fc),
                  now);
-  const std::string_view identity = find_header(m.headers, stream_identity_header).value_or("");
-  if (!identity.empty() && is_valid_subject(identity)) on_identity(identity);
-  if (new_identity_ && made->starts_after > at_.sequence) {
-    // No message collides, and a start by time may have passed some: it asks by sequence.
-    at_.identity = *std::exchange(new_identity_, std::nullopt);
-    return retry({}, now);
+  note_consumer(made->acks_by_flow_control);
+  if (const auto identity = find_header(m.headers, stream_identity_header);
+      identity && is_valid_subject(*identity)) {
+    if (!state().identity.empty() && state().identity != *identity) on_new_identity();
+    progress_.state.identity = *identity;
   }
+  const auto report =
+      read_history_report(find_header(m.headers, history_report_header).value_or(""));
+  // A search by time skips messages if the origin's clock has gone back. Troupe corrects that.
+  asks_by_sequence_ = was_by_time && !report && !made->acks_by_flow_control
+                      && made->starts_after > state().at.sequence && state().at.sequence > 0;
+  if (asks_by_sequence_) return retry({}, now);
+  received_ = taken_ = last_taken_ = 0;
+  last_received_ = made->starts_after;
+  undelivered_ = made->pending;
+  progress_.on_consumer(made->starts_after, made->acks_by_flow_control);
+  if (report) progress_.check.on_report(*report);
+  if (!follow_history(now)) return;
   storage::stream_store& store = host_.stream.store();
-  const storage::store_state state = store.totals();
-  if (is_mirror_ && made->starts_after > value(state.last))
-    store.skip(made->starts_after - value(state.last), state.last_time);
-  at_.sequence = std::max(at_.sequence, made->starts_after);
-  deliveries_ = last_delivered_ = 0;
-  if (!has_collided_) error_.reset();
-  if (!former_name_.empty()) delete_consumer(std::exchange(former_name_, {}));
+  if (const storage::store_state own = store.totals();
+      is_mirror_ && made->starts_after > value(own.last))
+    store.skip(made->starts_after - value(own.last), own.last_time);
+  if (!is_stopped_) error_.reset();
   inbox_ = deliver_subject_;
   phase_ = phase::copying;
   const std::chrono::nanoseconds heartbeat{
@@ -241,39 +302,63 @@ void source_core::on_answer(const published_message& m, std::int64_t now) {
   deadline_ = later_by(now, patience_);
 }
 
-void source_core::on_identity(std::string_view identity) {
-  const bool is_new = !at_.identity.empty() && at_.identity != identity;
-  if (is_new && is_mirror_ && at_.sequence > 0) {
-    new_identity_ = identity;
-    return;
+void source_core::note_consumer(bool is_durable) {
+  if (is_durable_ == is_durable) return;
+  is_durable_.reset();
+  if (const std::string request = deletion_request(); !request.empty())
+    is_durable ? host_.consumers.claim(request) : host_.consumers.forget(request);
+  is_durable_ = is_durable;
+}
+
+// A new history of the origin.
+
+/// A mirror can go on if its origin was restored with the same messages, which its anchor shows.
+void source_core::on_new_identity() {
+  progress_.state.identity.clear();
+  suspects_origin_ = is_mirror_;
+  if (is_mirror_) return;
+  if (state().at.sequence > 0)
+    report_new_history("it was created anew; the source had come to sequence "
+                       + std::to_string(state().at.sequence) + ", and starts again");
+  progress_.start_over();
+}
+
+void source_core::report_new_history(std::string text) {
+  ++new_histories_;
+  last_new_history_ = std::move(text);
+  host_.stream.warn("has found a new history in its origin " + go_quote(config_.name) + ": "
+                    + last_new_history_);
+}
+
+bool source_core::follow_history(std::int64_t now) {
+  if (progress_.check.result() == history_check::verdict::same)
+    is_stopped_ = suspects_origin_ = false;
+  if (!progress_.check.is_rewound()) return true;
+  if (is_mirror_) {
+    stop_mirror(now);
+    return false;
   }
-  if (is_new) at_.sequence = 0;
-  at_.identity = identity;
-  new_identity_.reset();
+  const std::uint64_t before = state().at.sequence;
+  const bool goes_on = progress_.rewind() && received_ == 0;
+  report_new_history("its sequences have gone back; the source had come to sequence "
+                     + std::to_string(before) + ", and goes on behind "
+                     + std::to_string(state().at.sequence));
+  if (!goes_on) drop_backlog(now);
+  return goes_on;
 }
 
-bool source_core::collides(const ack_subject& about) const {
-  return new_identity_ && about.stream_seq <= at_.sequence
-         && about.time_ns > host_.stream.store().totals().last_time;
-}
-
-void source_core::on_collision(const ack_subject& about, std::int64_t now) {
-  api_error why = setup_error(
-      "stream " + go_quote(config_.name) + " was created anew, and its message "
-      + std::to_string(about.stream_seq) + " has a sequence that the mirror has used; create the "
-      + "mirror anew, or purge the origin up to sequence " + std::to_string(at_.sequence + 1));
-  if (!std::exchange(has_collided_, true))
-    host_.stream.warn("has stopped mirroring: " + why.description);
-  lag_ = about.pending + 1;
-  retry(std::move(why), now);
-}
-
-void source_core::on_refusal(api_error why, std::int64_t now) {
-  if (is(why, api_errc::consumer_stream_identity_mismatch)) { // a new origin
-    if (is_mirror_) new_identity_.emplace();
-    else at_ = {at_.key};
-  }
-  retry(std::move(why), now);
+void source_core::stop_mirror(std::int64_t now) {
+  const std::uint64_t last = value(host_.stream.store().totals().last);
+  const api_error why = setup_error(
+      "stream " + go_quote(config_.name) + " was created anew or rewound, and reuses sequences of "
+      + "the mirror; create the mirror anew, or purge the origin up to sequence "
+      + std::to_string(last + 1));
+  if (!std::exchange(is_stopped_, true))
+    report_new_history("the mirror has stopped: " + why.description);
+  suspects_origin_ = true;
+  lag_ = undelivered_ + received_;
+  drop_backlog(now);
+  error_ = why;
 }
 
 api_error source_core::setup_error(std::string_view why) const {
@@ -283,16 +368,17 @@ api_error source_core::setup_error(std::string_view why) const {
 }
 
 void source_core::retry(std::optional<api_error> why, std::int64_t now) {
-  error_ = std::move(why);
+  if (why || !is_stopped_) error_ = std::move(why);
   phase_ = phase::pausing;
   inbox_.clear();
   probe_inbox_.clear();
+  flow_ = {};
   deadline_ = later_by(now, first_pause * (1 << failures_));
   failures_ = std::min(failures_ + 1, most_doublings);
 }
 
 void source_core::on_time(std::int64_t now) {
-  if (now < deadline_) return;
+  if (now < next_deadline()) return;
   if (phase_ == phase::pausing) return ask(now);
   deadline_ = later_by(now, answer_patience);
   if (phase_ == phase::copying) {
@@ -321,25 +407,31 @@ void source_core::on_status(const published_message& m, std::int64_t now, held_a
   const auto stalled_on = find_header(m.headers, "Nats-Consumer-Stalled");
   if (stalled_on && is_reply_of_other_origin(config_, *stalled_on)) return;
   if (const auto sent = find_header(m.headers, "Nats-Last-Consumer")) {
-    if (parse_sequence_text(*sent) != deliveries_) return retry({}, now);
-    caught_up_ = caught_up_ || lag_ < near_the_end;
-    failures_ = 0;
-    on_heartbeat(stalled_on.value_or(""));
+    if (parse_sequence_text(*sent) != received_) return retry({}, now);
+    if (!has_backlog()) on_heartbeat(m, stalled_on.value_or(""), now);
+    if (phase_ != phase::copying) return;
   }
   const std::string_view reply = stalled_on.value_or(m.reply);
   // The origin must not make this stream publish to any other subject.
   const bool is_flow_control = reply.starts_with("$JS.FC.") || reply.starts_with("_R_.");
   if (!is_flow_control || !is_valid_publish_subject(reply)) return;
-  header_builder done;
-  done.add("Nats-Last-Consumer", std::to_string(deliveries_));
-  done.add("Nats-Last-Stream", std::to_string(last_delivered_));
-  out.add(answer_kind::only_if_committed, reply, done.finish(), {});
+  // Across accounts, the request has another subject than the heartbeats name.
+  flow_ = {std::string(reply), flow_.reply.empty() ? received_ : flow_.after};
+  answer_flow_control(out);
 }
 
 /// Each heartbeat that names a request is answered. If the next ones name it again, the answers do
 /// not reach the origin, usually for want of an import of `$JS.FC.>`.
-void source_core::on_heartbeat(std::string_view stalled_on) {
-  if (std::exchange(has_collided_, false)) lag_ = 0;
+void source_core::on_heartbeat(const published_message& m, std::string_view stalled_on,
+                               std::int64_t now) {
+  const auto last = find_header(m.headers, "Nats-Last-Stream");
+  if (stalled_on.empty() && undelivered_ == 0 && last)
+    progress_.check.on_end(parse_sequence_text(*last));
+  else if (stalled_on.empty() && received_ > 0) progress_.check.conclude(); // at max_ack_pending
+  if (!follow_history(now) || is_stopped_) return;
+  lag_ = undelivered_;
+  caught_up_ = caught_up_ || lag_ < near_the_end;
+  failures_ = 0;
   if (stalled_on != stalled_on_) stalled_beats_ = 0;
   stalled_on_ = stalled_on;
   if (!stalled_on.empty() && ++stalled_beats_ >= beats_of_a_stall)
@@ -347,32 +439,83 @@ void source_core::on_heartbeat(std::string_view stalled_on) {
   else error_.reset();
 }
 
+/// Without headers, the answer opens the window and confirms no message.
+void source_core::answer_flow_control(held_answers& out) {
+  if (flow_.reply.empty() || taken_ < flow_.after) return;
+  std::string headers;
+  if (progress_.check.result() == history_check::verdict::same)
+    headers = header_builder{}
+                  .add("Nats-Last-Consumer", std::to_string(taken_))
+                  .add("Nats-Last-Stream", std::to_string(last_taken_))
+                  .finish();
+  out.add(answer_kind::only_if_committed, std::exchange(flow_, {}).reply, headers, {});
+}
+
 void source_core::on_delivery(const published_message& m, const ack_subject& about,
                               std::int64_t now, held_answers& out) {
-  if (about.consumer_seq != deliveries_ + 1 || about.stream_seq > highest_origin_sequence)
+  // A consumer that has come back with its origin's disk may have the right count by chance.
+  if (about.consumer_seq != received_ + 1 || about.stream_seq <= last_received_
+      || about.stream_seq > highest_origin_sequence)
     return retry({}, now);
-  if (collides(about)) return on_collision(about, now);
-  if (about.stream_seq > at_.sequence) {
-    publish_result how = copy(m, about, host_.stream.clock().wall(now), out);
-    if (how.what == publish_result::outcome::needs_read) {
-      host_.wanted_read = how.seq;
-      return;
-    }
-    if (how.what == publish_result::outcome::refused) {
-      lag_ = about.pending + 1;
-      return retry(std::move(how.why), now);
-    }
-    at_.sequence = about.stream_seq;
+  ++received_;
+  last_received_ = about.stream_seq;
+  undelivered_ = about.pending;
+  if (!has_backlog() && !has_to_wait(take(m, about, now, out))) return;
+  if (host_.backlog_bytes > host_.max_backlog_bytes) {
+    is_cut_off_ = true;
+    lag_ = ++undelivered_;
+    return retry({}, now);
+  }
+  backlog_.push(m);
+  host_.backlog_bytes += message_backlog::bytes_of(m);
+}
+
+std::optional<stream_seq> source_core::drain_backlog(std::int64_t now, step_budget& budget,
+                                                     held_answers& out) {
+  while (budget && has_backlog()) {
+    const published_message m = backlog_.front();
+    const std::size_t bytes = message_backlog::bytes_of(m);
+    budget.spend(1 + bytes / 1024);
+    const publish_result how = take(m, parse_ack_subject(m.reply).value(), now, out);
+    if (how.what == publish_result::outcome::needs_read) return how.seq;
+    if (has_to_wait(how) || !has_backlog()) break;
+    backlog_.pop();
+    host_.backlog_bytes -= bytes;
+    answer_flow_control(out);
+  }
+  return std::nullopt;
+}
+
+void source_core::drop_backlog(std::int64_t now) {
+  host_.backlog_bytes -= std::exchange(backlog_, {}).bytes();
+  refusal_.reset();
+  retry({}, now);
+}
+
+publish_result source_core::take(const published_message& m, const ack_subject& about,
+                                 std::int64_t now, held_answers& out) {
+  const history_anchor message{about.stream_seq, about.time_ns};
+  publish_result how{publish_result::outcome::duplicate};
+  progress_.check.on_message(message);
+  // A stopped mirror does not read the whole new history at each attempt.
+  if (suspects_origin_ && progress_.check.has_seen_newer()) progress_.check.conclude();
+  if (!follow_history(now)) return how;
+  if (progress_.wants(message, m.subject)) {
+    how = copy(m, about, host_.stream.clock().wall(now), out);
+    if (how.what == publish_result::outcome::refused) refusal_ = how.why;
+    if (has_to_wait(how)) return how;
     if (how.what == publish_result::outcome::stored) newest_copy_ = how.seq;
-    if (new_identity_) at_.identity = *std::exchange(new_identity_, std::nullopt);
-    has_collided_ = false;
     failures_ = 0;
   }
-  ++deliveries_;
-  error_.reset();
-  last_delivered_ = about.stream_seq;
-  lag_ = about.pending;
+  progress_.pass(message);
+  ++taken_;
+  last_taken_ = about.stream_seq;
+  refusal_.reset();
+  if (is_stopped_) return how;
+  if (phase_ == phase::copying) error_.reset();
+  lag_ = undelivered_ + (received_ - taken_);
   caught_up_ = caught_up_ || lag_ < near_the_end;
+  return how;
 }
 
 publish_result source_core::copy(const published_message& m, const ack_subject& about,
@@ -388,8 +531,9 @@ publish_result source_core::copy(const published_message& m, const ack_subject& 
   if (is_mirror_)
     return host_.stream.append_mirrored(stream_seq{about.stream_seq}, about.time_ns, subject,
                                         headers, m.body, out);
-  headers = add_header(remove_header(headers, stream_source_header), stream_source_header,
-                       write_source_header({at_.key, about.stream_seq, at_.identity}, m.subject));
+  headers =
+      add_header(remove_header(headers, stream_source_header), stream_source_header,
+                 write_source_header({state().key, about.stream_seq, state().identity}, m.subject));
   return host_.stream.append_sourced(subject, headers, m.body, wall, out);
 }
 

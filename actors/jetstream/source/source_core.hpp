@@ -5,10 +5,11 @@
 // whose answer queues behind the deliveries, and gives the consumer up only if it comes first.
 //
 // Flow control is answered after the commit, so a work queue gives up a message only when its copy
-// is safe.
+// is safe. A delivery that the stream cannot store waits in a backlog, with all that follow it. The
+// answer to flow control waits too, which stops the origin after one window.
 //
-// A mirror keeps its origin's sequences. If the origin was created anew, the mirror asks for what
-// that has stored since the mirror's last message, and stops at one whose sequence it has used.
+// If the origin has a new history, a source copies its messages. A mirror keeps its origin's
+// sequences, so it stops for as long as the origin disagrees with it.
 //
 // Pure; times are steady ones (see stream_clock.hpp).
 #pragma once
@@ -16,42 +17,35 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "actors/jetstream/stream/stream_intake.hpp"
-#include "actors/jetstream/stream/stream_port.hpp"
-#include "actors/jetstream/stream/subject_formats.hpp"
+#include "actors/jetstream/commit/held_answers.hpp"
+#include "actors/jetstream/source/source_host.hpp"
+#include "actors/jetstream/source/source_progress.hpp"
+#include "actors/jetstream/stream/due_work.hpp"
+#include "actors/jetstream/stream/message_backlog.hpp"
 #include "protocol/jetstream/ack_subject.hpp"
 #include "protocol/jetstream/consumer_config.hpp"
-#include "protocol/jetstream/source_header.hpp"
-#include "protocol/nuid.hpp"
+#include "protocol/jetstream/stream_info.hpp"
 #include "protocol/subject/transform.hpp"
 
 namespace troupe::jetstream {
-
-/// The stream, as its sources see it.
-struct source_host {
-  stream_core& stream;
-  stream_port& port;
-  std::string account, domain;
-  subject_formats_ptr formats = std::make_shared<subject_formats>();
-  nuid ids{};
-  std::optional<stream_seq> wanted_read{}; // a copy was put off until this message is in memory
-  std::map<std::string, std::size_t> sources_by_origin{};
-};
 
 class source_core {
 public:
   source_core(source_host& host, stream_source config, bool is_mirror);
 
   const stream_source& config() const { return config_; }
-  /// The last message that it has copied or passed.
-  const source_position& position() const { return at_; }
-  void resume_at(const source_position& at);
+  /// Takes the start of an updated configuration with the same key. It applies only while the
+  /// source has no position.
+  void set_start(const stream_source& config);
+  /// Returns what the checkpoint keeps, with the last message that it has copied or passed.
+  const source_state& state() const { return progress_.state; }
+  /// Takes all of `saved` but its key and its start.
+  void resume_at(const source_state& saved);
   /// While it has no position, it leaves out the origin's messages before this wall time. 0: none.
   std::int64_t start_time() const { return start_time_; }
   void set_start_time(std::int64_t time) { start_time_ = time; }
@@ -61,19 +55,35 @@ public:
   const std::string& inbox() const { return inbox_; }
   /// Where it expects the answer to a probe; empty while none is under way.
   const std::string& probe_inbox() const { return probe_inbox_; }
+  bool is_copying() const { return phase_ == phase::copying; }
   /// It has been near the end of its origin.
   bool has_caught_up() const { return caught_up_; }
+  /// Returns whether its origin has accepted a consumer of its present name.
+  bool has_consumer() const { return is_durable_.has_value(); }
+  /// Returns whether its origin removes the messages that it confirms.
+  bool consumes_origin() const { return is_durable_.value_or(false); }
+  /// Returns the subject that deletes a consumer of its origin, without the consumer's name.
+  std::string deletion_subject() const { return api_subject("DELETE"); }
   stream_source_info info(std::int64_t now) const;
 
   /// `m` came to the inbox, with the subject that it has in the origin. `out` is published after
-  /// the commit. If this sets the host's `wanted_read`, the caller has to repeat the message.
+  /// the commit.
   void on_message(const published_message& m, std::int64_t now, held_answers& out);
   /// Any answer, also "no responders", came to `probe_inbox`.
   void on_probe_answered(std::int64_t now) { retry(error_, now); }
-  std::int64_t next_deadline() const { return deadline_; }
+  bool has_backlog() const { return !backlog_.empty(); }
+  /// Stores deliveries of the backlog until the stream refuses one or the budget is spent. Returns
+  /// the message that has to be in memory before the next call.
+  std::optional<stream_seq> drain_backlog(std::int64_t now, step_budget& budget, held_answers& out);
+  /// Drops the backlog and the consumer, and asks again after a pause.
+  void drop_backlog(std::int64_t now);
+  std::int64_t next_deadline() const {
+    return phase_ == phase::pausing && has_backlog() ? never : deadline_;
+  }
   void on_time(std::int64_t now);
-  /// It ends for good: a work queue must not keep messages for it.
-  void end() { delete_consumer(consumer_name()); }
+  /// Ends it for good: a work queue must not keep messages for it. With a successor, its consumer
+  /// stays until that has one, which may be the same.
+  void end(bool has_successor);
   /// The name of its consumer depends on whether another source has the same origin.
   void on_siblings_changed();
 
@@ -81,28 +91,40 @@ private:
   /// `halted`, for good: an earlier version stored a configuration that makes no valid request.
   enum class phase : std::uint8_t { pausing, asking, copying, halted };
 
+  /// A request of flow control, and the number of deliveries that it follows.
+  struct flow_request {
+    std::string reply;
+    std::uint64_t after = 0;
+  };
+
   std::string api_subject(const std::string& call) const;
-  /// For a request about this consumer of the origin.
-  std::string new_reply_subject(const std::string& consumer);
   bool has_siblings() const;
   std::string stable_name() const;
   /// Made at its first use, since a stream may begin thousands of sources at once.
   const std::string& consumer_name();
+  /// Returns the subject that deletes its consumer; empty if it has no durable one of its own.
+  std::string deletion_request();
+  void take_mirror_position();
   void choose_start(consumer_config& c) const;
   consumer_config wanted_consumer();
-  void delete_consumer(const std::string& name);
+  bool may_ask(std::int64_t now);
   void ask(std::int64_t now);
   void probe();
   void on_answer(const published_message& m, std::int64_t now);
-  void on_identity(std::string_view identity);
-  /// A mirror cannot take this message of a new origin.
-  bool collides(const ack_subject& about) const;
-  void on_collision(const ack_subject& about, std::int64_t now);
-  void on_refusal(api_error why, std::int64_t now);
+  void note_consumer(bool is_durable);
+  void on_new_identity();
+  void report_new_history(std::string text);
+  /// Acts on the verdict of the history check. Returns whether the consumer can go on.
+  bool follow_history(std::int64_t now);
+  void stop_mirror(std::int64_t now);
   void on_status(const published_message& m, std::int64_t now, held_answers& out);
-  void on_heartbeat(std::string_view stalled_on);
+  void on_heartbeat(const published_message& m, std::string_view stalled_on, std::int64_t now);
+  void answer_flow_control(held_answers& out);
   void on_delivery(const published_message& m, const ack_subject& about, std::int64_t now,
                    held_answers& out);
+  /// Copies or passes a delivery. It has to be repeated after `refused` and `needs_read`.
+  publish_result take(const published_message& m, const ack_subject& about, std::int64_t now,
+                      held_answers& out);
   publish_result copy(const published_message& m, const ack_subject& about, std::int64_t wall,
                       held_answers& out);
   api_error setup_error(std::string_view why) const;
@@ -112,27 +134,39 @@ private:
   stream_source config_;
   bool is_mirror_;
   std::vector<subject_transform> transforms_;
-  source_position at_;
+  source_progress progress_;
   std::int64_t start_time_ = 0;
   stream_seq newest_copy_{};
-  /// Of a mirror's new origin, until its first message is copied; empty while it is not known.
-  std::optional<std::string> new_identity_;
-  bool has_collided_ = false;
   bool is_named_by_key_;
-  std::string consumer_name_, former_name_;
+  std::string consumer_name_;
+  std::optional<bool> is_durable_; // of the last consumer with that name
 
   phase phase_ = phase::pausing;
   std::int64_t deadline_ = 0, last_heard_ = 0;
   std::chrono::nanoseconds patience_{}; // with a silent consumer
   std::string inbox_, deliver_subject_, probe_inbox_;
   notice request_; // the last one for a consumer
-  std::uint64_t deliveries_ = 0, last_delivered_ = 0, lag_ = 0;
   unsigned failures_ = 0;
-  std::string stalled_on_; // the request of flow control that the last heartbeats have named
-  unsigned stalled_beats_ = 0;
-  bool origin_is_old_ = false; // it does not know `sourcing`, which came with nats-server 2.14
+  bool origin_is_old_ = false;    // it does not know `sourcing`, which came with nats-server 2.14
+  bool asks_by_sequence_ = false; // a start by time has led beyond the position
   bool caught_up_ = false;
   std::optional<api_error> error_;
+
+  /// The present consumer's deliveries that have arrived, and those that were copied or passed.
+  std::uint64_t received_ = 0, taken_ = 0;
+  std::uint64_t last_received_ = 0, last_taken_ = 0; // their sequences in the origin
+  std::uint64_t undelivered_ = 0, lag_ = 0;
+  message_backlog backlog_;
+  std::optional<api_error> refusal_; // of the first message of the backlog
+  bool is_cut_off_ = false;          // the host's limit has ended the last consumer
+  flow_request flow_;                // unanswered, unless its reply is empty
+  std::string stalled_on_; // the request of flow control that the last heartbeats have named
+  unsigned stalled_beats_ = 0;
+
+  std::uint64_t new_histories_ = 0;
+  std::string last_new_history_; // its description
+  bool suspects_origin_ = false; // a mirror's origin has a new identity, or has stopped it
+  bool is_stopped_ = false;      // a mirror whose origin disagrees with it
 };
 
 } // namespace troupe::jetstream

@@ -5,6 +5,10 @@
 // log has all positions too; a start reads the checkpoint, then the messages behind it. A
 // checkpoint is written with the removal of a source's newest copy at the latest.
 //
+// A source that an edit has changed takes the position of the one that it replaces. A start finds
+// such an edit by comparing the checkpoint with the configuration, so the two need not be written
+// together.
+//
 // A stream that was imported or restored may have neither for a source. If it has removed messages,
 // that source goes on at the time of the stream's last message, as in nats-server.
 //
@@ -23,6 +27,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/requests/stream_requests.hpp"
 #include "actors/jetstream/source/source_core.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "storage/consumer_log.hpp"
@@ -46,12 +51,14 @@ public:
   /// `to`: the inbox. Called in the middle of a match.
   void on_message(std::string_view to, const published_message& m, std::int64_t wall,
                   held_answers& out);
-  /// Takes a bounded part of the messages that have had to wait for a read.
+  bool has_backlog() const { return !waiting_.empty(); }
+  /// Takes a bounded part of the deliveries that have had to wait for a read or for room.
   request_step drain_backlog(std::int64_t wall, held_answers& out);
   /// A bounded part of the other work that is due.
   request_step advance(std::int64_t wall);
   std::int64_t next_deadline() const {
-    return host_.stream.clock().wall(std::min(std::max(deadline_, rests_until_), checkpoint_at_));
+    return host_.stream.clock().wall(
+        std::min({std::max(deadline_, rests_until_), checkpoint_at_, drain_due()}));
   }
   /// Call it after a turn's removals. True if it has staged a checkpoint, which has to be written
   /// with them.
@@ -65,16 +72,16 @@ public:
   const std::vector<std::pair<std::string, bool>>& inbox_changes() const { return inbox_changes_; }
   /// True once if those do not tell all: after the opening, or if serves_direct_gets() may have
   /// changed.
-  bool take_change() { return std::exchange(changed_, false); }
+  bool take_change() {
+    const bool has_other_deletions = host_.consumers.take_change_of_inboxes();
+    return std::exchange(changed_, false) || has_other_deletions;
+  }
   std::set<std::string> inboxes() const;
   /// The mirror answers direct gets of its origin.
   bool serves_direct_gets() const;
   void describe(stream_info& info, std::int64_t wall) const;
 
 private:
-  /// Of a position; messages are older or newer than the checkpoint that was loaded.
-  enum class origin : std::uint8_t { checkpoint, older_message, newer_message };
-
   using inbox_index = std::multimap<std::string, source_core*, std::less<>>;
   using inbox_entry = std::optional<inbox_index::iterator>;
   struct indexed_source : source_core {
@@ -82,22 +89,34 @@ private:
     inbox_entry of_inbox, of_probe;
   };
 
-  struct waiting_copy {
-    std::string to, subject, reply, headers, body;
-    std::size_t bytes() const {
-      return sizeof(*this) + to.size() + subject.size() + reply.size() + headers.size()
-             + body.size();
-    }
+  /// A source that an update has removed, until those that it has added are placed.
+  struct removed_source {
+    source_state state;
+    bool is_checkpointed = false; // only newer messages change its position
+    bool starts_by_time = false;  // at `start_time_`, since it has no position
   };
+  using wanted_sources = std::map<std::string, const stream_source*>;
 
-  /// Gives the message to its source. Returns the miss if the message has to be repeated.
-  std::optional<stream_seq> dispatch(std::string_view to, const published_message& m,
-                                     std::int64_t wall, held_answers& out);
+  void remove_unwanted(const wanted_sources& wanted);
+  /// Places the added sources that replace removed ones.
+  void place_successors();
+  /// Calls `step`, and notes what it has changed in the source.
+  template <class F>
+  void run_source(source_core& source, std::int64_t now, F step);
+  std::int64_t drain_due() const;
+  /// Returns the number of sequences without a message, which rises with each removal.
+  std::uint64_t removals() const;
+  void delete_unused_consumers(std::int64_t now);
+  void forget_replaced_sources();
   /// An empty inbox has no entry.
   void index_inbox(source_core& source, inbox_entry& entry, std::string_view inbox);
   request_step scan();
   void finish_scan();
-  void note_position(std::string_view header, origin from);
+  /// Calls `visit` for each unplaced key that this one names, until it returns false.
+  template <class F>
+  void for_unplaced(const std::string& key, F visit);
+  void note_saved(const source_state& saved);
+  void note_copy(std::string_view header, bool is_newer);
   void load_line(std::string_view line);
   std::string checkpoint_text(stream_seq last) const;
 
@@ -105,22 +124,24 @@ private:
   storage::consumer_log* log_;
   std::map<std::string, indexed_source> sources_; // by source_key(); the mirror has the empty key
   inbox_index by_inbox_;
-  /// The first one waits for a read. Requests of flow control wait too, which stops the origins.
-  std::list<waiting_copy> backlog_;
-  std::size_t backlog_bytes_ = 0;
+  std::list<source_core*> waiting_; // they have a backlog, and take turns
+  std::int64_t drain_at_ = 0;       // steady; a removal ends that pause
+  std::uint64_t removals_at_refusal_ = 0;
   read_attempts backlog_reads_;
   std::vector<std::pair<std::string, bool>> inbox_changes_;
   std::set<std::string> unplaced_;     // their positions are being searched
   std::set<std::string> unknown_;      // of those, the ones that the stream had when it was opened
   std::set<std::string> checkpointed_; // of those, the ones that the checkpoint has placed
-  std::int64_t start_time_ = 0;        // for those that stay unknown
-  std::vector<const source_core*> unsaved_;     // they have stored copies since the checkpoint
-  std::string saved_identity_;                  // of the mirror's origin
-  std::string loaded_text_ = "0", added_lines_; // of the checkpoint, while recovering
+  std::set<std::string> has_newer_copy_; // of those, the ones with a copy behind the checkpoint
+  std::map<std::string, removed_source> removed_; // by key
+  std::int64_t start_time_ = 0;                   // for those that stay unknown
+  std::vector<const source_core*> unsaved_;       // they have stored copies since the checkpoint
+  std::string saved_identity_;                    // of the mirror's origin
+  std::string loaded_text_ = "0", added_lines_;   // of the checkpoint, while recovering
   stream_seq scan_from_{}, scan_end_{}, loaded_until_{}, saved_until_{};
   storage::consumer_number checkpoint_number_{};
   std::int64_t deadline_ = never, checkpoint_at_ = never; // steady
-  std::int64_t rests_until_ = 0;                          // the same
+  std::int64_t rests_until_ = 0, checkpointed_at_ = 0;    // the same
   bool changed_ = false, is_open_ = false, has_passed_ = false;
   bool is_recovering_ = false; // the search for the positions at the opening is under way
 };

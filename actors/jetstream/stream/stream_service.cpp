@@ -354,6 +354,7 @@ bool stream_service::work() {
     follow(requests_.serve_some(*core_, *consumers_, *commits_, now), blocked_.requests);
   if (keeper_) alarm_.not_after(requests_.release_parked());
   if (!blocked_.sources) {
+    if (sources_->has_backlog()) host_.check_disk();
     const request_step copying = sources_->drain_backlog(now, commits_->after_messages());
     const request_step rest = sources_->advance(now);
     follow(copying.what == request_step::outcome::done ? rest : copying, blocked_.sources);

@@ -1,0 +1,50 @@
+#include "actors/jetstream/source/source_progress.hpp"
+
+#include <algorithm>
+
+namespace troupe::jetstream {
+
+void source_progress::on_consumer(std::uint64_t starts_after, bool is_durable) {
+  check = history_check(state.at, starts_after);
+  checked_ = state.at.sequence;
+  starts_after_ = starts_after;
+  is_durable_ = is_durable;
+  if (state.edit == source_edit::none) return;
+  // One confirmation covers all earlier deliveries, also those of the subjects that are new.
+  if (state.edit == source_edit::pending && is_durable)
+    state.at.sequence = std::min(state.at.sequence, starts_after);
+  const std::uint64_t never_again = is_durable ? starts_after : state.at.sequence;
+  state.edit = never_again < replaced_.end_for(state.key) ? source_edit::begun : source_edit::none;
+}
+
+bool source_progress::wants(const history_anchor& message, std::string_view subject) const {
+  return message.sequence > state.at.sequence
+         && (state.edit == source_edit::none
+             || !replaced_.has_copied(state.key, message, subject, checked_));
+}
+
+void source_progress::pass(const history_anchor& message) {
+  if (message.sequence < state.at.sequence) return;
+  state.at.sequence = message.sequence;
+  if (check.result() == history_check::verdict::same) state.at.anchor = message;
+}
+
+bool source_progress::rewind() {
+  // Times cannot prove which of a durable consumer's messages are old, since the origin's clock may
+  // have gone back with it. The source copies them all rather than confirm one that it lacks.
+  const bool knows_place = is_durable_ || check.are_times_usable();
+  const std::uint64_t place = knows_place ? std::min(check.undoubted(), checked_) : 0;
+  state.at = {place,
+              place > 0 ? history_anchor{place + 1, state.at.anchor.time} : history_anchor{}};
+  state.edit = source_edit::none;
+  check = history_check();
+  return place == starts_after_;
+}
+
+void source_progress::start_over() {
+  state.at = {};
+  state.identity.clear();
+  state.edit = source_edit::none;
+}
+
+} // namespace troupe::jetstream

@@ -1,0 +1,77 @@
+#include "protocol/jetstream/source_state.hpp"
+
+#include <algorithm>
+
+#include "protocol/subject/subject.hpp"
+
+namespace troupe {
+namespace {
+
+/// Removes the text up to the next separator from `rest`, and returns it.
+std::string_view take_until(std::string_view& rest, char separator) {
+  const std::string_view part = rest.substr(0, rest.find(separator));
+  rest.remove_prefix(std::min(part.size() + 1, rest.size()));
+  return part;
+}
+
+} // namespace
+
+void source_state::advance_to(const source_position& copied) {
+  // A copy with a lower sequence stems from a new history, of which the anchor is no part.
+  if (copied.identity != identity || copied.sequence <= at.sequence || !at.has_exact_anchor())
+    at.anchor = {};
+  at.sequence = copied.sequence;
+  identity = copied.identity;
+  if (edit == source_edit::pending) edit = source_edit::begun;
+}
+
+std::string source_start(const stream_source& source) {
+  return std::to_string(source.opt_start_seq) + '@'
+         + std::to_string(source.opt_start_time ? source.opt_start_time->unix_ns() : 0);
+}
+
+std::string_view origin_in_key(std::string_view key) {
+  const std::string_view name = take_until(key, ' ');
+  return name.substr(0, name.rfind(":C="));
+}
+
+bool key_matches(std::string_view key, std::string_view subject) {
+  take_until(key, ' ');
+  for (std::string_view filters = take_until(key, ' '); !filters.empty();)
+    if (is_subset_match(subject, take_until(filters, '\f'))) return true;
+  return false;
+}
+
+std::string write_source_state(const source_state& state) {
+  return write_source_header({state.key, state.at.sequence}, any_tail) + ' ' + state.identity + ' '
+         + std::to_string(state.at.anchor.sequence) + ' ' + std::to_string(state.at.anchor.time)
+         + ' ' + state.start + ' ' + std::to_string(static_cast<int>(state.edit));
+}
+
+std::optional<source_state> read_source_state(std::string_view line) {
+  constexpr int words_of_header = 6;
+  const std::optional<source_position> header = read_source_header(line);
+  if (!header) return std::nullopt;
+  source_state state{header->key, header->identity, {header->sequence}};
+  for (int word = 0; word < words_of_header; ++word)
+    take_until(line, ' ');
+  std::string position = std::to_string(header->sequence);
+  for (int word = 0; word < 2; ++word)
+    position.append(" ").append(take_until(line, ' '));
+  state.at = read_history_position(position).value_or(state.at);
+  state.start = take_until(line, ' ');
+  const std::string_view edit = take_until(line, ' ');
+  if (edit == "1") state.edit = source_edit::pending;
+  if (edit == "2") state.edit = source_edit::begun;
+  return state;
+}
+
+std::string without_origin_consumers(std::string_view checkpoint) {
+  std::string kept(take_until(checkpoint, '\n'));
+  while (!checkpoint.empty())
+    if (const auto line = take_until(checkpoint, '\n'); !line.starts_with(origin_consumer_prefix))
+      kept.append("\n").append(line);
+  return kept;
+}
+
+} // namespace troupe
