@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/jetstream/backup_requests.hpp"
+#include "protocol/jetstream/source_state.hpp"
 #include "protocol/jetstream/stream_rules.hpp"
 #include "storage/backup/archive_documents.hpp"
 #include "storage/consumer_log.hpp"
@@ -126,7 +127,7 @@ result<void> stream_restore::take_state(const archive_entry& entry) {
   announced_ = std::move(*state);
   auto positions = read_archived_source_positions(entry.body);
   if (!positions) return bad_backup("error in state.json: " + positions.error().context);
-  source_positions_ = std::move(*positions);
+  source_positions_ = without_origin_consumers(*positions);
   // The skip to the first sequence is written even if no message follows.
   return open_store();
 }

@@ -8,6 +8,7 @@
 #include "protocol/jetstream/counter.hpp"
 #include "protocol/jetstream/dead_letter.hpp"
 #include "protocol/jetstream/source_header.hpp"
+#include "protocol/jetstream/source_state.hpp"
 #include "protocol/jetstream/sourcing_name.hpp"
 #include "protocol/json/decoder.hpp"
 #include "protocol/json/syntax.hpp"
@@ -197,6 +198,18 @@ std::string stream_mapping::source_header_of(std::string_view saved) const {
   return write_source_header(*at, subject_of(saved.substr(0, saved.find(' '))));
 }
 
+std::string stream_mapping::source_line_of(const std::string& saved) const {
+  const std::size_t prefix = saved.starts_with(replaced_source_prefix) ? 1 : 0;
+  std::optional<source_state> state = read_source_state(saved.substr(prefix));
+  if (!state || state->key.find(' ') == std::string::npos) return source_header_of(saved);
+  const std::string name = state->key.substr(0, state->key.find(' '));
+  const auto key = source_keys_.find(state->key);
+  // A source that an edit has replaced is in no configuration.
+  state->key =
+      key != source_keys_.end() ? key->second : name_of(name) + state->key.substr(name.size());
+  return saved.substr(0, prefix) + write_source_state(*state);
+}
+
 /// The lines of a source checkpoint: a position, `*` and the key of a source without one, or
 /// others.
 std::string stream_mapping::positions_of(std::string_view saved) const {
@@ -206,7 +219,7 @@ std::string stream_mapping::positions_of(std::string_view saved) const {
     const auto key = line.starts_with('*') ? source_keys_.find(line.substr(1)) : source_keys_.end();
     if (!out.empty()) out += '\n';
     if (key != source_keys_.end()) out.append("*").append(key->second);
-    else out += source_header_of(line);
+    else out += source_line_of(line);
   }
   return out;
 }

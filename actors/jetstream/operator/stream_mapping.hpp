@@ -48,6 +48,7 @@ private:
   stream_source source_of(stream_source saved) const;
   consumer_config consumer_of(consumer_config saved) const;
   void follow_copy(consumer_config& consumer) const;
+  std::string source_line_of(const std::string& saved) const;
   std::string positions_of(std::string_view saved) const;
   std::string headers_of(std::string_view saved) const;
   std::string source_header_of(std::string_view saved) const;
