@@ -9,6 +9,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/jetstream/manager/account_share.hpp"
 #include "actors/leaf/leaf_actor.hpp"
 #include "actors/mqtt/mqtt_connection.hpp"
 #include "actors/node/listener_setup.hpp"
@@ -131,6 +132,7 @@ node_policy_ptr simulated_server::make_policy() const {
   info.go = troupe_runtime;
   info.headers = true;
   info.jetstream = policy->options->jetstream;
+  info.domain = policy->options->js.domain;
   info.max_payload = policy->options->max_payload;
   if (policy->options->mqtt.port == 0) return policy;
   const auto own = std::make_shared<listener_policy>();
@@ -151,7 +153,7 @@ void simulated_server::open_accounts() {
   shards_->system_account = context_->policy()->system_account;
   shards_->has_routes = true; // as on any node with a configuration file
   context_->accounts = std::make_shared<routing::account_directory>(shards_);
-  context_->accounts->apply(options(), shards_->system_account);
+  context_->accounts->apply(jetstream::with_domain_mappings(options()), shards_->system_account);
 }
 
 /// Each of these would stop a node.
