@@ -28,7 +28,8 @@ std::string to_text(const history_position& at) {
 }
 
 std::string to_text(const history_report& report) {
-  return std::to_string(report.last) + ' ' + std::to_string(report.anchor_time);
+  return std::to_string(report.last) + ' ' + std::to_string(report.anchor_time) + ' '
+         + std::to_string(report.now);
 }
 
 std::optional<history_position> read_history_position(std::string_view text) {
@@ -39,9 +40,10 @@ std::optional<history_position> read_history_position(std::string_view text) {
 }
 
 std::optional<history_report> read_history_report(std::string_view text) {
-  const auto numbers = read_history_numbers<2>(text);
+  const auto numbers = read_history_numbers<3>(text);
   if (!numbers) return std::nullopt;
-  return history_report{static_cast<uint64_t>(numbers->front()), numbers->back()};
+  const auto [last, anchor_time, now] = *numbers;
+  return history_report{static_cast<uint64_t>(last), anchor_time, now};
 }
 
 history_check::history_check(const history_position& at, uint64_t starts_after)
@@ -52,6 +54,7 @@ history_check::history_check(const history_position& at, uint64_t starts_after)
 void history_check::on_report(const history_report& report) {
   if (verdict_ != verdict::undecided) return;
   has_report_ = true;
+  is_clock_behind_ = report.now != 0 && report.now < at_.anchor.time;
   const bool has_anchor = at_.has_exact_anchor() && report.anchor_time != 0;
   if (has_anchor) compare_anchor(report.anchor_time);
   if (report.last < at_.sequence) verdict_ = verdict::rewound;
@@ -63,12 +66,14 @@ void history_check::on_message(const history_anchor& message) {
   const history_anchor& anchor = at_.anchor;
   if (anchor.time != 0 && message.sequence <= at_.sequence && message.sequence <= anchor.sequence) {
     if (message.sequence == anchor.sequence) compare_anchor(message.time);
+    has_doubt_ = message.time != anchor.time;
     if (message.time > anchor.time) has_seen_newer_ = true;
     if (message.time == anchor.time) { // the anchor, or a message of its batch
       undoubted_ = message.sequence;
       has_seen_newer_ = false;
     }
   }
+  if (message.sequence > anchor.sequence && message.time < anchor.time) is_clock_behind_ = true;
   if (message.sequence >= at_.sequence) conclude();
 }
 
@@ -78,7 +83,8 @@ void history_check::on_end(uint64_t last) {
 }
 
 void history_check::conclude() {
-  if (verdict_ == verdict::undecided) verdict_ = has_seen_newer_ ? verdict::rewound : verdict::same;
+  if (verdict_ != verdict::undecided) return;
+  verdict_ = has_seen_newer_ || (has_doubt_ && is_clock_behind_) ? verdict::rewound : verdict::same;
 }
 
 void history_check::compare_anchor(int64_t time) {

@@ -37,12 +37,16 @@ struct history_position {
 struct history_report {
   uint64_t last = 0;       // the stream's last sequence
   int64_t anchor_time = 0; // of its message at the anchor's sequence; 0: it has none
+  int64_t now = 0;         // by its clock; 0: not known
   bool operator==(const history_report&) const = default;
 };
 
 /// A request for a source's consumer has the position, and Troupe's response has the report.
 inline constexpr std::string_view history_position_header = "Troupe-Position";
 inline constexpr std::string_view history_report_header = "Troupe-History";
+/// Names the consumer that the requested one replaces. Troupe starts a new durable consumer at its
+/// unconfirmed messages, which would otherwise stay in a work queue for good.
+inline constexpr std::string_view replaced_consumer_header = "Troupe-Replaces";
 
 std::string to_text(const history_position& at);
 std::string to_text(const history_report& report);
@@ -63,7 +67,8 @@ public:
   /// Decides, since the stream has no further message. `last` is its last sequence, unless a
   /// report has named that.
   void on_end(uint64_t last);
-  /// Decides without the anchor, by the times of the messages so far.
+  /// Decides without the anchor. The messages before it count as old ones if their times say so,
+  /// unless the stream's clock is behind the anchor.
   void conclude();
 
   verdict result() const { return verdict_; }
@@ -84,6 +89,8 @@ private:
   history_position at_;
   uint64_t undoubted_;
   verdict verdict_;
+  bool has_doubt_ = false; // a message before the anchor has come, and nothing has proved it old
+  bool is_clock_behind_ = false;
   bool has_report_ = false, has_seen_newer_ = false, are_times_usable_;
 };
 

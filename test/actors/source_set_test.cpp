@@ -279,7 +279,7 @@ TEST_CASE("source: copies the new history of an origin that has passed its posit
   CHECK(has(b.next_request(), "Troupe-Position: 3 3 3000000000"));
   CHECK(has(b.request.body, R"("opt_start_time":"1970-01-01T00:00:03Z")"));
   if (GENERATE(false, true)) {
-    b.accept_with_report(1, "4 11000000000");
+    b.accept_with_report(1, "4 11000000000 0");
   } else { // nats-server
     b.accept("one", "1000000000", 1);
     b.deliver(2, 10 * second_ns), b.deliver(3, 11 * second_ns);
@@ -343,7 +343,7 @@ TEST_CASE("source: a position of release 0.2.0 notices an origin that is behind"
   copy_bench b(false);
   b.load_text("0\nO 50 > > > one");
   CHECK(has(b.next_request(), R"("opt_start_seq":51)"));
-  b.accept_with_report(0, "20 0");
+  b.accept_with_report(0, "20 0 0");
   b.deliver(1, second_ns);
   CHECK(b.copied() == std::vector{1});
 }

@@ -68,6 +68,18 @@ class OfTroupe(EdgeCase):
         self.await_copies([b"b", b"a"])
         self.await_empty_origin()
 
+    def test_an_edit_that_renames_the_consumer_leaves_no_copied_job_in_the_queue(self) -> None:
+        if self.edge_binary:
+            self.skipTest("nats-server starts the new consumer at the last copy")
+        other = {"name": "Q", "external": {"api": "$JS.other.API"}}
+        self.at(self.edge).create("Q", subjects=["q.*"], retention="workqueue")
+        self.declare("CREATE", sources=[self.origin(filter_subject="q.a"), other], max_msgs=3, discard="new")
+        self.send(numbered("job", 4))  # the last one holds the confirmation back
+        self.await_copies(numbered("job", 3))
+        self.declare("UPDATE", sources=[self.origin(filter_subject="q.*"), other])
+        self.await_copies(numbered("job", 4))
+        self.await_empty_origin()
+
     def test_a_full_copy_fetches_each_message_once(self) -> None:
         self.at(self.edge).create("Q", subjects=["q.*"])
         self.at(self.edge).c.send(b"".join(pub("q.a", os.urandom(20_000)) for _ in range(399)))

@@ -269,13 +269,26 @@ std::optional<consumer_answer> describe_origin(const consumer_call& call, consum
   if (refuses_other_identity && !expected.empty() && expected != identity)
     return refused(call, make_api_error(api_errc::consumer_stream_identity_mismatch, identity));
   std::optional<history_report>& report = call.progress.history;
-  if (const auto missing = report_on_position(call.headers, consumers.stream().store(), report))
+  const storage::stream_store& store = consumers.stream().store();
+  if (const auto missing = report_on_position(call.headers, store, call.now, report))
     return after(answer<stream_seq>{{}, {}, missing});
   header_builder headers;
   headers.add(stream_identity_header, identity);
   if (report) headers.add(history_report_header, to_text(*report));
   call.progress.headers = headers.finish();
   return std::nullopt;
+}
+
+/// Returns `found`, unless the request of a mirror or source needs an earlier start.
+stream_seq start_of_copy(const consumer_call& call, const consumer_config& config, stream_seq found,
+                         consumer_set& consumers) {
+  if (!call.progress.history) return found;
+  found = copy_position(call.headers, call.progress.history).start_of(found, config.is_durable());
+  const consumer_core* replaced =
+      consumers.find(find_header(call.headers, replaced_consumer_header).value_or(""));
+  if (replaced != nullptr && replaced->config().sourcing && config.is_durable())
+    found = std::min(found, replaced->ack_floor() + 1);
+  return std::max(found, consumers.stream().store().totals().first);
 }
 
 consumer_answer create_consumer(const consumer_call& call, consumer_set& consumers) {
@@ -318,17 +331,16 @@ consumer_answer create_consumer(const consumer_call& call, consumer_set& consume
     return later();
   }
   if (auto why = check_rules(call, asked, consumers, consumer)) return refused(call, *why);
-  const copy_position copy(call.headers, progress.history);
   if (consumer != nullptr) {
     consumers.update(*consumer, config);
+    const copy_position copy(call.headers, progress.history);
     if (config.sourcing) consumers.reset(*consumer, copy.restart_of(consumer->ack_floor()));
   } else {
     const answer<stream_seq> start = start_of(config, consumers.stream(), call.progress);
     if (!start.value) return after(start);
     if (config.name.empty()) config.name = consumers.unused_name();
     if (replaces) consumers.remove(config.name);
-    const stream_seq first = std::max(copy.start_of(*start.value, config.is_durable(), call.now),
-                                      consumers.stream().store().totals().first);
+    const stream_seq first = start_of_copy(call, config, *start.value, consumers);
     consumer = &consumers.create(config.name, config, first, std::move(progress.filters));
   }
   progress.changed = consumer->name();

@@ -22,6 +22,7 @@ inline std::optional<history_position> position_in(std::string_view headers) {
 /// be in memory first.
 inline std::optional<stream_seq> report_on_position(std::string_view headers,
                                                     const storage::stream_store& store,
+                                                    std::int64_t now,
                                                     std::optional<history_report>& report) {
   const std::optional<history_position> at = position_in(headers);
   if (!at || report) return std::nullopt;
@@ -31,7 +32,7 @@ inline std::optional<stream_seq> report_on_position(std::string_view headers,
     if (message) time = message->time;
     else if (!is_gone_or_damaged(message.error())) return anchor;
   }
-  report = {value(store.totals().last), time};
+  report = {value(store.totals().last), time, now};
   return std::nullopt;
 }
 
@@ -43,15 +44,15 @@ public:
         check_(at_.value_or(history_position{})) {
     if (!report) return;
     check_.on_report(*report);
-    last_ = report->last;
+    report_ = *report;
   }
 
   /// Returns the start of a new consumer for which its deliver policy has found `found`. A clock
   /// that has gone back must not make a search by time skip what the copy lacks. After a rewind, a
   /// durable consumer starts at the first message, since nobody else would remove the older ones.
-  stream_seq start_of(stream_seq found, bool is_durable, std::int64_t now) const {
+  stream_seq start_of(stream_seq found, bool is_durable) const {
     if (!at_) return found;
-    const bool is_clock_behind = !check_.are_times_usable() || now <= at_->anchor.time;
+    const bool is_clock_behind = !check_.are_times_usable() || report_.now <= at_->anchor.time;
     if (check_.is_rewound() && (is_durable || is_clock_behind)) return stream_seq{1};
     return std::min(found, stream_seq{at_->sequence + 1});
   }
@@ -59,14 +60,14 @@ public:
   /// stems from the consumer's configured start, and not from confirmations.
   stream_seq restart_of(stream_seq ack_floor) const {
     const bool is_stale = check_.is_rewound() && at_
-                          && (value(ack_floor) >= at_->sequence || value(ack_floor) > last_);
+                          && (value(ack_floor) >= at_->sequence || value(ack_floor) > report_.last);
     return is_stale ? stream_seq{1} : ack_floor + 1;
   }
 
 private:
   std::optional<history_position> at_;
   history_check check_;
-  std::uint64_t last_ = 0;
+  history_report report_;
 };
 
 } // namespace troupe::jetstream

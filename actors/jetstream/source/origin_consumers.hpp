@@ -34,6 +34,7 @@ public:
   /// Drops a consumer that does not exist, or that ends by itself.
   void forget(const std::string& request);
 
+  bool is_unused(const std::string& request) const { return unused_.contains(request); }
   bool has_unused() const { return !unused_.empty(); }
   /// Asks for a bounded number of the deletions that are due, and returns when the next one is.
   /// `awaited`: the requests, without the consumer's name, of origins where a source still lacks

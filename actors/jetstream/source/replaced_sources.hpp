@@ -14,6 +14,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/jetstream/source_state.hpp"
 
@@ -40,6 +41,15 @@ public:
   }
   bool empty() const { return origins_.empty(); }
 
+  /// Returns up to `max` keys that have the origin of this one.
+  std::vector<std::string> keys_beside(std::string_view key, std::size_t max) const {
+    std::vector<std::string> keys;
+    if (const auto of = origins_.find(origin_in_key(key)); of != origins_.end())
+      for (auto it = of->second.by_key.begin(); it != of->second.by_key.end() && keys.size() < max;
+           ++it)
+        keys.push_back(it->first);
+    return keys;
+  }
   /// Returns the highest position in the origin of the source with this key.
   std::uint64_t end_for(std::string_view key) const {
     const auto of = origins_.find(origin_in_key(key));

@@ -1,6 +1,7 @@
 #include "actors/jetstream/source/source_core.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "actors/jetstream/stream/wall_time.hpp"
@@ -121,13 +122,27 @@ bool source_core::has_siblings() const {
 }
 
 const std::string& source_core::consumer_name() {
-  if (consumer_name_.empty()) consumer_name_ = stable_name();
+  if (consumer_name_.empty()) consumer_name_ = name_for(is_named_by_key_ ? state().key : "");
   return consumer_name_;
 }
 
-std::string source_core::stable_name() const {
-  return sourcing_name({host_.stream.config().name, host_.account, host_.domain, is_mirror_},
-                       is_named_by_key_ ? state().key : std::string());
+std::string source_core::name_for(const std::string& key) const {
+  return sourcing_name({host_.stream.config().name, host_.account, host_.domain, is_mirror_}, key);
+}
+
+std::string source_core::replaced_consumer() {
+  constexpr std::size_t max_candidates = 16;
+  if (has_consumer() || !host_.consumers.has_unused() || state().at.sequence == 0) return {};
+  std::set<std::string> keys{"", state().key};
+  if (state().edit != source_edit::none)
+    for (std::string& key : host_.replaced.keys_beside(state().key, max_candidates))
+      keys.insert(std::move(key));
+  std::vector<std::string> names;
+  for (const std::string& key : keys)
+    if (std::string name = name_for(key);
+        name != consumer_name() && host_.consumers.is_unused(deletion_subject() + "." + name))
+      names.push_back(std::move(name));
+  return names.size() == 1 ? names.front() : std::string();
 }
 
 std::string source_core::deletion_request() {
@@ -218,6 +233,8 @@ void source_core::ask(std::int64_t now) {
   if (!has_consumer()) host_.consumers.claim(deletion_request()); // the response may get lost
   inbox_ = host_.new_reply_subject(config_.name, wanted.name);
   deliver_subject_ = wanted.deliver_subject;
+  if (const std::string old = replaced_consumer(); !old.empty())
+    headers.add(replaced_consumer_header, old);
   if (wanted.sourcing) headers.add("Nats-Required-Api-Level", "4");
   if (only_reads_origin(host_.stream.config(), config_.name))
     headers.add(reading_source_header, "true");

@@ -99,7 +99,11 @@ private:
 
   std::string api_subject(const std::string& call) const;
   bool has_siblings() const;
-  std::string stable_name() const;
+  /// `key`: empty for the only source of its origin.
+  std::string name_for(const std::string& key) const;
+  /// Returns the consumer that it had before an edit or a change of name; empty unless there is
+  /// exactly one.
+  std::string replaced_consumer();
   /// Made at its first use, since a stream may begin thousands of sources at once.
   const std::string& consumer_name();
   /// Returns the subject that deletes its consumer; empty if it has no durable one of its own.

@@ -43,7 +43,7 @@ class Ledger:
 
 def source(edge: Edge, stream: str, *subjects: str) -> api.StreamSource:
     return api.StreamSource(stream, external=api.ExternalStream(f"$JS.{edge.name}.API"),
-                            subject_transforms=[api.SubjectTransform(one, "") for one in subjects])
+                            subject_transforms=[api.SubjectTransform(f"{edge.name}.{one}", "") for one in subjects])
 
 
 @troupe_only
@@ -63,19 +63,28 @@ class SecondDay(ReplicaCase, unittest.IsolatedAsyncioTestCase):
         await asyncio.to_thread(self.cluster.start)
         self.hub = await self.connect(self.cluster.nodes[0])
 
-    async def equip(self, edge: Edge) -> JetStreamContext:
+    async def equip(self, edge: Edge) -> None:
         js = await self.connect(edge)
-        await js.add_stream(name="ORDERS", subjects=["orders.*"], retention=api.RetentionPolicy.WORK_QUEUE)
-        await js.add_stream(name="READINGS", subjects=["readings"])
-        return js
+        await js.add_stream(name="ORDERS", subjects=[f"{edge.name}.orders.*"], retention=api.RetentionPolicy.WORK_QUEUE)
+        await js.add_stream(name="READINGS", subjects=[f"{edge.name}.readings"])
 
     async def declare_jobs(self, call: Any, *subjects: str) -> None:
         await insist(call, name="JOBS", retention=api.RetentionPolicy.WORK_QUEUE, num_replicas=3,
                      sources=[source(edge, "ORDERS", *subjects) for edge in self.edges])
 
-    async def work(self, js: JetStreamContext, count: int, kind: str = "paid") -> None:
-        await self.orders.publish(js, f"orders.{kind}", count)
-        await self.readings.publish(js, "readings", count)
+    async def work(self, edge: Edge, count: int, kind: str = "paid") -> None:
+        js = await self.connect(edge)
+        await self.orders.publish(js, f"{edge.name}.orders.{kind}", count)
+        await self.readings.publish(js, f"{edge.name}.readings", count)
+
+    async def await_empty_queue(self, edge: Edge) -> None:
+        js = await self.connect(edge)
+
+        async def is_confirmed() -> bool:
+            return bool((await state_of(js, "ORDERS")).messages == 0)
+
+        await until(is_confirmed, f"an empty work queue at {edge}")
+        await js.add_stream(name="SYNCED")  # by then the confirmations are on the disk
 
     async def finish_jobs(self) -> None:
         """Until the hub has all that the edges owe, and a worker has finished each job."""
@@ -98,35 +107,30 @@ class SecondDay(ReplicaCase, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(sorted(texts(lines, "saved")), ["$G CACHE", "$G HISTORY", "$G JOBS"], lines)
         return lines
 
-    async def first_day(self) -> list[JetStreamContext]:
-        clients = [await self.equip(edge) for edge in self.edges]
+    async def first_day(self) -> None:
+        for edge in self.edges:
+            await self.equip(edge)
         await self.declare_jobs(self.hub.add_stream, "orders.paid")
         await insist(self.hub.add_stream, name="HISTORY", num_replicas=3, sources=[source(edge, "READINGS") for edge in self.edges])
         await insist(self.hub.add_stream, name="CACHE", subjects=["cache"], storage=api.StorageType.MEMORY)
         await insist(self.hub.add_consumer, "JOBS", durable_name="W", ack_wait=2)
         await Ledger().publish(self.hub, "cache", 30)
-        for js in clients:
-            await self.work(js, 10)
+        for edge in self.edges:
+            await self.work(edge, 10)
         await self.finish_jobs()
         await self.back_up()
-        return clients
 
-    async def rewind(self, edge: Edge, js: JetStreamContext) -> JetStreamContext:
+    async def rewind(self, edge: Edge) -> None:
         """The edge passes its old sequences before the hub hears of it."""
-        async def is_confirmed() -> bool:
-            return bool((await state_of(js, "ORDERS")).messages == 0)
-
-        await until(is_confirmed, "an empty work queue")
-        await js.add_stream(name="SYNCED")  # by then the confirmations are on the disk
+        await self.await_empty_queue(edge)
         edge.take_image()
-        await self.work(js, 10)
+        await self.work(edge, 10)
         await self.finish_jobs()
         edge.restart(edge.offline, rewinds=True)
-        await self.work(await self.connect(edge), 15)
+        await self.work(edge, 15)
         edge.restart(edge.online)
         await self.finish_jobs()
         await asyncio.to_thread(wait_until, lambda: self.reported() == {"HISTORY", "JOBS"}, "the problems")
-        return await self.connect(edge)
 
     def reported(self) -> set[str]:
         return {one["stream"] for node in self.cluster.nodes for one in problems(node.server, "origin_rewound")}
@@ -153,15 +157,16 @@ class SecondDay(ReplicaCase, unittest.IsolatedAsyncioTestCase):
         for edge in self.edges:
             self.addCleanup(edge.kill)
             edge.start()
-        north, south = await self.first_day()
+        north, south = self.edges
+        await self.first_day()
 
-        north = await self.rewind(self.edges[0], north)
+        await self.rewind(north)
         await self.back_up()
 
-        self.edges[1].kill()
-        shutil.rmtree(self.edges[1].store)
-        self.edges[1].start()
-        south = await self.equip(self.edges[1])
+        south.kill()
+        shutil.rmtree(south.store)
+        south.start()
+        await self.equip(south)
         await self.work(south, 15)
         await self.restart_node(self.cluster.nodes[2], new_disk=True)
         await self.finish_jobs()
@@ -169,8 +174,8 @@ class SecondDay(ReplicaCase, unittest.IsolatedAsyncioTestCase):
 
         await self.declare_jobs(self.hub.update_stream, "orders.paid", "orders.returned")
         await asyncio.to_thread(self.at(self.cluster.nodes[0]).insist, "$JS.API.STREAM.LEADER.STEPDOWN.JOBS")
-        for js in (north, south):
-            await self.work(js, 5, "returned")
+        for edge in self.edges:
+            await self.work(edge, 5, "returned")
         await self.finish_jobs()
 
         await Ledger().publish(self.hub, "cache", 10)
@@ -193,3 +198,5 @@ class SecondDay(ReplicaCase, unittest.IsolatedAsyncioTestCase):
         await asyncio.to_thread(command, self.cluster.nodes[0].server, "restore", self.backups)
         await self.finish_jobs()
         await self.judge()
+        for edge in self.edges:
+            await self.await_empty_queue(edge)

@@ -21,7 +21,15 @@ TEST_CASE("history check: decides by the anchor, and without it by the times", "
   CHECK(after({{4, 60}}) == undecided);
   CHECK(after({{4, 60}, {5, 50}}) == same);
   CHECK(after({{4, 60}, {6, 61}}) == rewound);
-  CHECK(after({{4, 40}, {6, 10}}) == same);
+  CHECK(after({{4, 40}, {6, 60}}) == same);
+  CHECK(after({{6, 10}}) == same);
+  CHECK(after({{4, 9}, {6, 10}}) == rewound);
+
+  history_check early({5, {5, 50}});
+  early.on_report({5, 0, 49});
+  early.on_message({4, 9});
+  early.on_end(5);
+  CHECK(early.is_rewound());
 }
 
 TEST_CASE("history check: a stream that is behind the position is rewound", "[jetstream]") {
@@ -37,8 +45,8 @@ TEST_CASE("history check: a stream that is behind the position is rewound", "[je
 TEST_CASE("history check: the texts of its headers are fixed", "[jetstream]") {
   CHECK(to_text(history_position{5, {4, 40}}) == "5 4 40");
   CHECK(read_history_position("5 4 40") == history_position{5, {4, 40}});
-  CHECK(to_text(history_report{5, 40}) == "5 40");
-  CHECK(read_history_report("5 40") == history_report{5, 40});
+  CHECK(to_text(history_report{5, 40, 41}) == "5 40 41");
+  CHECK(read_history_report("5 40 41") == history_report{5, 40, 41});
   for (const char* bad : {"", "5 4", "5 4 40 ", "5 -4 40", "5  4 40", "9223372036854775808 1 1"})
     CHECK(!read_history_position(bad));
 }

@@ -207,8 +207,10 @@ private:
           is_imaged && (retention_ != "limits" || world_.hosts[edge_].wall_offset < 0s);
       one.is_owed &= subject.starts_with("o.a.");
     }
+    // An interest stream may keep no message that would show it, and then the source misses none.
     for (const auto& [sequence, subject] : history_.copies)
-      history_.must_be_reported |= history_.published[subject].is_undone;
+      history_.must_be_reported |=
+          retention_ != "interest" && history_.published[subject].is_undone;
     world_.start(edge_);
     info(at_edge_, "O");
     if (stays_away) publish(world_.below(40));
