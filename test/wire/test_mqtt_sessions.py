@@ -233,6 +233,7 @@ class Subscriptions(StoreCase):
         self.assertEqual([device.receive() for _ in range(2)],
                          [Message("msgs/a", b"plain", 1), Message("msgs/a", b"two", 2, props=[("user", ("Unit", "kWh"))])])
         nats.c.send(hpub("msgs.a", header(Nmqtt_Pub=1), "not stored")).fence()
+        self.assertEqual(device.receive(), Message("msgs/a", b"not stored", 1))
         self.has_no_more(device, "msgs/a")
 
 
