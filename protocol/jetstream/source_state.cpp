@@ -1,6 +1,7 @@
 #include "protocol/jetstream/source_state.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 #include "protocol/subject/subject.hpp"
 
@@ -45,7 +46,8 @@ bool key_matches(std::string_view key, std::string_view subject) {
 std::string write_source_state(const source_state& state) {
   return write_source_header({state.key, state.at.sequence}, any_tail) + ' ' + state.identity + ' '
          + std::to_string(state.at.anchor.sequence) + ' ' + std::to_string(state.at.anchor.time)
-         + ' ' + state.start + ' ' + std::to_string(static_cast<int>(state.edit));
+         + ' ' + state.start + ' ' + std::to_string(static_cast<int>(state.edit)) + ' '
+         + std::to_string(state.since);
 }
 
 std::optional<source_state> read_source_state(std::string_view line) {
@@ -63,6 +65,8 @@ std::optional<source_state> read_source_state(std::string_view line) {
   const std::string_view edit = take_until(line, ' ');
   if (edit == "1") state.edit = source_edit::pending;
   if (edit == "2") state.edit = source_edit::begun;
+  const std::string_view since = take_until(line, ' ');
+  std::from_chars(since.data(), since.data() + since.size(), state.since);
   return state;
 }
 

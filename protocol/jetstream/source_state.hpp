@@ -1,6 +1,6 @@
 // What a stream keeps of one source, and its line in the stream's checkpoint:
 //
-//   <a value of Nats-Stream-Source> <anchor's sequence> <anchor's time> <start> <edit>
+//   <a value of Nats-Stream-Source> <anchor's sequence> <anchor's time> <start> <edit> <since>
 //
 // Releases up to 0.2.0 write only the header's value, and ignore what follows it. Pure.
 #pragma once
@@ -27,6 +27,9 @@ struct source_state {
   history_position at{};
   std::string start{}; // source_start() of its configuration; empty if that is not known
   source_edit edit = source_edit::none;
+  /// The floor of a durable consumer at the last edit. Up to it, the position does not cover the
+  /// subjects that the edit has added.
+  uint64_t since = 0;
 
   /// Takes the position from the header of a later copy.
   void advance_to(const source_position& copied);

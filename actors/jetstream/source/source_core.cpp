@@ -93,6 +93,7 @@ void source_core::resume_at(const source_state& saved) {
   progress_.state.at = saved.at;
   progress_.state.identity = saved.identity;
   progress_.state.edit = saved.edit;
+  progress_.state.since = saved.since;
 }
 
 stream_source_info source_core::info(std::int64_t now) const {
@@ -513,7 +514,7 @@ publish_result source_core::take(const published_message& m, const ack_subject& 
                                  std::int64_t now, held_answers& out) {
   const history_anchor message{about.stream_seq, about.time_ns};
   publish_result how{publish_result::outcome::duplicate};
-  progress_.check.on_message(message);
+  progress_.on_message(message);
   // A stopped mirror does not read the whole new history at each attempt.
   if (suspects_origin_ && progress_.check.has_seen_newer()) progress_.check.conclude();
   if (!follow_history(now)) return how;

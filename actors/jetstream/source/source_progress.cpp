@@ -11,16 +11,31 @@ void source_progress::on_consumer(std::uint64_t starts_after, bool is_durable) {
   is_durable_ = is_durable;
   if (state.edit == source_edit::none) return;
   // One confirmation covers all earlier deliveries, also those of the subjects that are new.
-  if (state.edit == source_edit::pending && is_durable)
+  if (state.edit == source_edit::pending && is_durable) {
     state.at.sequence = std::min(state.at.sequence, starts_after);
+    state.since = std::max(state.since, state.at.sequence);
+  }
   const std::uint64_t never_again = is_durable ? starts_after : state.at.sequence;
   state.edit = never_again < replaced_.end_for(state.key) ? source_edit::begun : source_edit::none;
 }
 
+void source_progress::on_message(const history_anchor& message) {
+  // Only an old image takes a floor back that the origin has reported, whatever its messages are.
+  if (is_durable_ && message.sequence <= state.since && message.time != state.at.anchor.time) {
+    check = history_check({state.since}, starts_after_);
+    check.on_end(0);
+  }
+  check.on_message(message);
+}
+
 bool source_progress::wants(const history_anchor& message, std::string_view subject) const {
-  return message.sequence > state.at.sequence
-         && (state.edit == source_edit::none
-             || !replaced_.has_copied(state.key, message, subject, checked_));
+  if (message.sequence <= state.at.sequence) return false;
+  // No check reaches beyond the position, so a time before the anchor's counts as a new history.
+  const history_anchor& anchor = state.at.anchor;
+  const bool is_doubtful =
+      message.sequence > std::max(checked_, anchor.sequence) && message.time < anchor.time;
+  return state.edit == source_edit::none || is_doubtful
+         || !replaced_.has_copied(state.key, message, subject, checked_);
 }
 
 void source_progress::pass(const history_anchor& message) {
@@ -37,12 +52,14 @@ bool source_progress::rewind() {
   state.at = {place,
               place > 0 ? history_anchor{place + 1, state.at.anchor.time} : history_anchor{}};
   state.edit = source_edit::none;
+  state.since = std::min(state.since, place);
   check = history_check();
   return place == starts_after_;
 }
 
 void source_progress::start_over() {
   state.at = {};
+  state.since = 0;
   state.identity.clear();
   state.edit = source_edit::none;
 }

@@ -25,6 +25,8 @@ public:
   /// Begins the check of a consumer that starts behind this sequence. A durable one has kept its
   /// place, and its origin removes what the source confirms.
   void on_consumer(std::uint64_t starts_after, bool is_durable);
+  /// Gives a delivery to the check.
+  void on_message(const history_anchor& message);
   /// Returns whether the stream lacks this message of the origin.
   bool wants(const history_anchor& message, std::string_view subject) const;
   /// Moves the position behind a message that was copied or is not wanted.

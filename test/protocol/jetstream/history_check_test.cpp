@@ -53,8 +53,8 @@ TEST_CASE("history check: the texts of its headers are fixed", "[jetstream]") {
 
 TEST_CASE("source state: its line is fixed, and begins as that of release 0.2.0", "[jetstream]") {
   const std::string identity = GENERATE("", "id");
-  const source_state state{"O a.* >", identity, {5, {4, 40}}, "2@0", source_edit::begun};
-  const std::string line = "O 5 a.* > > " + identity + " 4 40 2@0 2";
+  const source_state state{"O a.* >", identity, {5, {4, 40}}, "2@0", source_edit::begun, 3};
+  const std::string line = "O 5 a.* > > " + identity + " 4 40 2@0 2 3";
   CHECK(write_source_state(state) == line);
   CHECK(read_source_state(line) == state);
   CHECK(read_source_header(line) == source_position{"O a.* >", 5, identity});
