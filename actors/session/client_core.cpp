@@ -272,7 +272,8 @@ void client_core::send_err(std::string_view text) {
 [[gnu::always_inline]] inline void client_core::on_pub(const op& o) {
   ++in_msgs_;
   in_bytes_ += o.payload.size();
-  if (pedantic_ || mapped_ || restricted_ || verbose_ || o.header_bytes > 0 || !o.reply.empty()
+  // One branch for the four flags saves instructions.
+  if ((pedantic_ | mapped_ | restricted_ | verbose_) != 0 || o.header_bytes > 0 || !o.reply.empty()
       || o.subject[0] == '_' || o.subject[0] == '$')
     return check_and_publish(o);
   port_.publish(o);
