@@ -78,7 +78,7 @@ inline constexpr std::array built_features{
     reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,      copied_ids,
     kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,     pinned_options,
     held_publishes,    private_transfers, migrated_jobs,        addressed_redrive, lazy_syncs,
-    mqtt_records,      owned_consumers,   confined_assets, held_imports};
+    mqtt_records,      owned_consumers,   confined_assets,      held_imports};
 inline constexpr release_info built_release{own_version, 3, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

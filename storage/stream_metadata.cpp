@@ -72,12 +72,14 @@ stored_consumer make_metadata(metadata_kind kind, std::string text) {
 
 void metadata_writer::set_text(consumer_log& log, std::string_view text) {
   if (exists()) return log.update(number_, text);
-  number_ = log.create(std::string(rule_of(kind_, metadata_type::text).name) + key_, text, created_);
+  number_ =
+      log.create(std::string(rule_of(kind_, metadata_type::text).name) + key_, text, created_);
 }
 
 void metadata_writer::put(consumer_log& log, const metadata_mark& mark) {
   if (!exists())
-    number_ = log.create(std::string(rule_of(kind_, metadata_type::marks).name) + key_, {}, created_);
+    number_ =
+        log.create(std::string(rule_of(kind_, metadata_type::marks).name) + key_, {}, created_);
   log.delivered(number_, mark.key, consumer_seq{mark.count}, mark.value, 1);
 }
 

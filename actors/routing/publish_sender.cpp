@@ -98,8 +98,7 @@ void publish_sender::set_waiting(bool is_waiting) {
 
 publish_sender::stream::stream(publish_sender& owner, std::string_view name)
     : all(owner), group(name), probe_to(publish_probe_subject(name)),
- is_import(is_import_group(name)), stamped(name),
-      core(*this, owner.id_, owner.admitted_ + 1),
+      is_import(is_import_group(name)), stamped(name), core(*this, owner.id_, owner.admitted_ + 1),
       takes_stamps(owner.shard_.core().has_interest(probe_to)),
       has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {
   if (owner.interest_in(*this) == leader_interest::member) led_at = owner.now();
@@ -193,7 +192,8 @@ bool publish_sender::has_room(const stream& one) const {
 }
 
 bool publish_sender::is_short_of_room(const stream& one) const {
-  if (one.is_import) return one.counted_bytes > 0 && bytes_of_imports > max_bytes_of_imports / 4 * 3;
+  if (one.is_import)
+    return one.counted_bytes > 0 && bytes_of_imports > max_bytes_of_imports / 4 * 3;
   return one.counted_bytes > 0
          && (counted_bytes_ > most_bytes_of_sender / 2
              || bytes_of_senders > most_bytes_of_senders / 4 * 3);

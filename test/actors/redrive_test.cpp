@@ -233,9 +233,8 @@ TEST_CASE("redrive: a batch takes four requests, and leaves nothing in the log")
   CHECK(f.pull("B").empty());
   f.s.set->remove("C");
   REQUIRE(f.s.log->take_job()->run());
-  CHECK(
-      (*storage::consumer_log::open(f.s.files, "/s", stream_seq{f.jobs()}))->take_entries().size()
-      == 2);
+  CHECK((*storage::consumer_log::open(f.s.files, "/s", stream_seq{f.jobs()}))->take_entries().size()
+        == 2);
 }
 
 TEST_CASE("redrive: a power cut that costs the job also costs its receipt and its exclusions") {

@@ -15,13 +15,13 @@ namespace {
 
 storage::metadata_text marker_among(const storage::stream_metadata& stored) {
   constexpr storage::metadata_kind kind = storage::metadata_kind::kept;
-  return stored.find_text(kind).value_or(storage::metadata_text{storage::metadata_writer(kind), "0"});
+  return stored.find_text(kind).value_or(
+      storage::metadata_text{storage::metadata_writer(kind), "0"});
 }
 
 } // namespace
 
-consumer_keeper::consumer_keeper(const keeper_parts& parts,
-                                 const storage::stream_metadata& stored)
+consumer_keeper::consumer_keeper(const keeper_parts& parts, const storage::stream_metadata& stored)
     : p_(parts), marker_(marker_among(stored)),
       core_(*this, std::strtoull(marker_.text.c_str(), nullptr, 10)) {
   start();

@@ -67,8 +67,7 @@ void job_exclusions::erase_before(stream_seq end) {
   lowest_ = stream_seq{UINT64_MAX};
   for (auto at = entries_.begin(); at != entries_.end();) {
     auto& [name, its] = *at++;
-    if (log_ != nullptr && its.jobs.first() < end)
-      its.logged.erase_through(*log_, end - 1);
+    if (log_ != nullptr && its.jobs.first() < end) its.logged.erase_through(*log_, end - 1);
     total_ -= its.jobs.size();
     its.jobs.erase_before(end);
     total_ += its.jobs.size();

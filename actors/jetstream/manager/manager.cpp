@@ -132,7 +132,11 @@ private:
       self_->request(stream, caf::infinite, *next).then(on_info, on_error);
     else if (std::holds_alternative<suspend_stream>(what))
       self_->request(stream, caf::infinite, suspend_stream{})
-          .then([end](const unfiled_state_ptr& unfiled) { end({true, {}, {}, unfiled}); }, on_error);
+          .then(
+              [end](const unfiled_state_ptr& unfiled) {
+                end({true, {}, {}, unfiled});
+              },
+              on_error);
     else if (const auto* how = std::get_if<finish_stream>(&what))
       self_->request(stream, caf::infinite, *how)
           .then([end](order_done) { end({true}); }, on_error);

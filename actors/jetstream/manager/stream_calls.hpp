@@ -18,7 +18,7 @@
 namespace troupe::jetstream {
 
 using stream_call = std::variant<open_stream, change_stream_ptr, suspend_stream, resume_stream_ptr,
- finish_stream, report_stream>;
+                                 finish_stream, report_stream>;
 
 struct stream_answer {
   bool has_come = false; // false: the actor has ended

@@ -30,8 +30,8 @@ class stream_link;
 /// The files of a stream between its suspension and its next opening.
 struct stream_succession {
   std::shared_ptr<storage::file_system> files{};
-  unfiled_state_ptr unfiled{}; // nullptr once the files have it
-  bool founds = false; // it is the only voter of a new group
+  unfiled_state_ptr unfiled{};                // nullptr once the files have it
+  bool founds = false;                        // it is the only voter of a new group
   std::shared_ptr<prepared_store> prepared{}; // of a migration, for the first actor
 };
 

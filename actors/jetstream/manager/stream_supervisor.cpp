@@ -334,10 +334,11 @@ void stream_supervisor::on_job_done(disk_job& job) {
 void stream_supervisor::start_actor(slot& s) {
   const stream_handle& actor = s.spawned.handle;
   const resume_stream_ptr resumes = std::exchange(s.spawned.resumes, nullptr);
-  if (!resumes) actor->attach_functor([tell = on_failure_, system = parts_.system, account = s.account,
-                         name = s.name, id = actor.id()](const caf::error& why) {
-    if (why != caf::exit_reason::user_shutdown) tell({account, name, system->render(why), id});
-  });
+  if (!resumes)
+    actor->attach_functor([tell = on_failure_, system = parts_.system, account = s.account,
+                           name = s.name, id = actor.id()](const caf::error& why) {
+      if (why != caf::exit_reason::user_shutdown) tell({account, name, system->render(why), id});
+    });
   const auto then = [this, &s](const stream_answer& answer) {
     stream_entry& stream = s.of.streams.at(s.name);
     {

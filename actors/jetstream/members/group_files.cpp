@@ -165,8 +165,7 @@ bool group_files::lacks_beginning(const storage::stored_group& stored) const {
 result<void> group_files::leave_group() {
   if (hole_ != storage::hole_kind::none)
     if (auto ok = storage::close_hole(store_->files(), false); !ok) return ok;
-  return replace_consumers({raft::log_index{1}, raft::term_number{1}},
-                           consumers_->take_entries());
+  return replace_consumers({raft::log_index{1}, raft::term_number{1}}, consumers_->take_entries());
 }
 
 result<void> group_files::begin_group(const unfiled_state& unfiled) {

@@ -72,7 +72,8 @@ result<void> regroup_stream(const manager_parts& parts, storage::stream_meta& me
     log::info("Stream '{} > {}' goes on with this replica alone", meta.account, meta.name);
   }
   if (wanted.group == 0) return {};
-  if (auto ok = files->begin_group(carried.unfiled ? *carried.unfiled : unfiled_state{}); !ok) return ok;
+  if (auto ok = files->begin_group(carried.unfiled ? *carried.unfiled : unfiled_state{}); !ok)
+    return ok;
   if (meta.id != 0)
     if (auto ok = reset_group(*cluster.log, raft::group_id{wanted.group}, cluster.self); !ok)
       return ok;

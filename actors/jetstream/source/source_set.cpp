@@ -209,9 +209,9 @@ void source_set::add_checkpoint_to(std::vector<storage::stored_consumer>& out) {
   saved_until_ = host_.stream.store().totals().last;
   if (const auto mirror = sources_.find(""); mirror != sources_.end())
     saved_identity_ = mirror->second.state().identity;
-  out.push_back(storage::make_metadata(storage::metadata_kind::sources,
-                                       sources_.contains("") ? checkpoint_text(saved_until_)
-                                                             : positions()));
+  out.push_back(
+      storage::make_metadata(storage::metadata_kind::sources,
+                             sources_.contains("") ? checkpoint_text(saved_until_) : positions()));
 }
 
 std::string source_set::positions() const {

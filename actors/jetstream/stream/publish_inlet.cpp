@@ -30,7 +30,7 @@ void add_receipt(commit_log& commits, const due_receipt& due) {
 publish_inlet::publish_inlet(stream_setup& setup, stream_bus& bus, stream_turns& turns,
                              const bus_subscriptions::handler& on_message,
                              import_feeds::handler on_imported,
- const bus_subscriptions::handler& on_traced)
+                             const bus_subscriptions::handler& on_traced)
     : setup_(setup), bus_(bus), turns_(turns), subjects_(bus, on_message, bus.queue()),
       probes_(bus, on_message), ignored_(bus, [](const routing::message&) {}),
       on_imported_(std::move(on_imported)),
@@ -151,7 +151,8 @@ void publish_inlet::set_subjects(const std::vector<std::string>& subjects) {
   subscribe(filters_);
   if (is_adopted) bus_.shard().send_interest(); // ahead of the restore's answer
   std::erase_if(ended, [this](const std::string& one) { return filters_.contains(one); });
-  if (table_ || stamps_at_ != nanos::max()) announce_group_end(bus_.shard(), group_, ended, filters_.empty());
+  if (table_ || stamps_at_ != nanos::max())
+    announce_group_end(bus_.shard(), group_, ended, filters_.empty());
 }
 
 void publish_inlet::close() {

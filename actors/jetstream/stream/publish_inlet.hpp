@@ -31,11 +31,11 @@ public:
   /// and the messages of the feeds.
   publish_inlet(stream_setup& setup, stream_bus& bus, stream_turns& turns,
                 const bus_subscriptions::handler& on_message, import_feeds::handler on_imported,
- const bus_subscriptions::handler& on_traced);
+                const bus_subscriptions::handler& on_traced);
 
   /// `log`: nullptr without a group. `follows_relay`: the last leader may still subscribe.
-  void load(commit_log& commits, storage::consumer_log* log,
-            const storage::stream_metadata& stored, bool follows_relay);
+  void load(commit_log& commits, storage::consumer_log* log, const storage::stream_metadata& stored,
+            bool follows_relay);
   /// Publishers do not wait for a next leader on the subjects that this ends.
   void set_subjects(const std::vector<std::string>& subjects);
   /// They do wait after this. May be called repeatedly.
@@ -66,7 +66,8 @@ public:
 
   /// Returns whether the inlet subscribes to the probe's subject, which makes senders stamp.
   bool invites_stamps() const { return table_ && invites_stamps_; }
-  /// Returns whether the inlet will invite further stamps within a second, or after its next commit.
+  /// Returns whether the inlet will invite further stamps within a second, or after its next
+  /// commit.
   bool is_about_to_stamp() const {
     return table_ ? !invites_stamps_ || is_due_for_feeds() : is_due_for_stamps();
   }

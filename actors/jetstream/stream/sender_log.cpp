@@ -14,8 +14,7 @@ constexpr std::size_t cleared_slot_bytes = 256;
 
 } // namespace
 
-bool sender_log::load(const storage::stream_metadata& stored, sender_table& into,
-                      nanos now) {
+bool sender_log::load(const storage::stream_metadata& stored, sender_table& into, nanos now) {
   std::multimap<std::uint64_t, std::pair<slot, sender_record>> by_taken;
   for (const storage::metadata_text& one : stored.texts(storage::metadata_kind::sender)) {
     ++slots_;

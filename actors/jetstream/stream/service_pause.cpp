@@ -45,8 +45,12 @@ void service_pause::begin(stream_intake& intake, const consumer_supervisor& cons
   const routing::producer_ref unknown{bus_.reactor(), client_id{routing::remote_producer}};
   intake.give_back_waiting([&](const published_message& m) {
     const auto header_bytes = m.headers.empty() ? -1 : static_cast<std::int32_t>(m.headers.size());
-    publishes_.push_back({{}, std::string(m.subject), std::string(m.reply),
-                          std::string(m.headers).append(m.body), header_bytes, unknown});
+    publishes_.push_back({{},
+                          std::string(m.subject),
+                          std::string(m.reply),
+                          std::string(m.headers).append(m.body),
+                          header_bytes,
+                          unknown});
   });
   consumers.for_each([&](consumer_actor& one) {
     const std::string& name = one.core().name();
@@ -136,10 +140,9 @@ void service_pause::report_drops() {
     acks += count;
   }
   if (acks + dropped_publishes_ == 0) return;
-  const std::string text =
-      fmt::format("{} has dropped {} and {} during a change of its replicas", label_of(setup_),
-                  observe::format_count(dropped_publishes_, "message"),
-                  observe::format_count(acks, "ack"));
+  const std::string text = fmt::format(
+      "{} has dropped {} and {} during a change of its replicas", label_of(setup_),
+      observe::format_count(dropped_publishes_, "message"), observe::format_count(acks, "ack"));
   log::warn("{}", text);
   if (dropped_publishes_ == 0) return;
   observe::incident event;

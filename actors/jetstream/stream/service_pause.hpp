@@ -39,8 +39,8 @@ public:
 
   /// Gives the new consumers the waiting pulls, and then the messages that have come for them.
   void resume_consumers(const std::function<consumer_actor*(std::string_view name)>& find);
-  void replay_publishes(
-      const std::function<void(const routing::message&, const publish_stamp&)>& take);
+  void
+  replay_publishes(const std::function<void(const routing::message&, const publish_stamp&)>& take);
   /// Tells the waiting clients that the stream does not go on here.
   void give_up();
 

@@ -34,9 +34,8 @@ stream_actor::stream_actor(caf::actor_config& cfg, stream_setup setup, stream_fi
       alarm_(home(), [this] { turns_.soon(); }),
       bus_(*this, *setup_.account, turns_, client_id{setup_.tools->next_id->fetch_add(1)},
            queue_of(setup_), setup_.tools->max_payload),
-      life_(lifecycle_of(setup_)),
-      service_({setup_, bus_, turns_, alarm_, life_, *this}), log_(std::move(files.consumers)),
-      noted_hole_(files.hole) {
+      life_(lifecycle_of(setup_)), service_({setup_, bus_, turns_, alarm_, life_, *this}),
+      log_(std::move(files.consumers)), noted_hole_(files.hole) {
   core_.emplace(setup_.config, std::move(files.messages), std::move(setup_.usage));
 }
 

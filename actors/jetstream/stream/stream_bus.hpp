@@ -148,7 +148,8 @@ private:
   connection_kind kind() const override { return connection_kind::jetstream; }
   void subscribe(const std::string& filter);
   void unsubscribe(routing::subscription& sub);
-  [[gnu::always_inline]] inline bool hand_over(routing::subscription* sub, const routing::message& m);
+  [[gnu::always_inline]] inline bool hand_over(routing::subscription* sub,
+                                               const routing::message& m);
   void watch_imports();
   void follow_imports(const std::string& filter, routing::subscription& sub);
 

@@ -35,7 +35,9 @@ stream_service::stream_service(const service_parts& parts)
               return is_pausing() ? pause_->take_publish(m, bus_.shard().stamp()) : divert_(m);
             contain([&] { take_message(m, bus_.shard().stamp()); });
           },
-          [this](const routing::message& m, const publish_stamp& stamp) { take_imported(m, stamp); },
+          [this](const routing::message& m, const publish_stamp& stamp) {
+            take_imported(m, stamp);
+          },
           [this](const routing::message& m) { trace(m); }),
       direct_gets_(
           bus_, [this](const routing::message& m) { requests_.take_direct_get(m); },

@@ -68,8 +68,8 @@ public:
 
   // A change of the stream's role.
 
-  /// If it is open, lets the clients wait from the next `close` to the next `open`. Subscriptions, pulls, batches
-  /// and senders stay meanwhile.
+  /// If it is open, lets the clients wait from the next `close` to the next `open`. Subscriptions,
+  /// pulls, batches and senders stay meanwhile.
   void pause() {
     if (is_open_) pause_.emplace(setup_, bus_);
   }
@@ -225,7 +225,7 @@ private:
   nanos consumers_regroup_at_ = nanos::max(); // see `stream_bus::present_consumer_queue`
   bus_subscriptions::handler divert_;
   bool is_open_ = false;
-  bool is_diverted_ = false; // to that handler or to the pause
+  bool is_diverted_ = false;               // to that handler or to the pause
   std::optional<bool> takes_gets_ = false; // as a follower; nothing: as a leader
   stream_seq announced_{};                 // the consumers may read up to here
   stream_seq sealed_{};                    // the last message as of `seal_receipts`

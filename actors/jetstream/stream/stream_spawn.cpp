@@ -43,9 +43,9 @@ result<spawned_stream> spawn_stream(reactor& home, stream_setup setup, stream_ha
                                  setup.group.has_value(), id_form_of(*setup.tools), prepared.get());
   if (!files) return files.error();
   if (suspended)
-    return spawned_stream{std::move(suspended), nullptr,
-                          std::make_shared<resume_stream>(
-                              resume_stream{std::move(setup), std::move(*files)})};
+    return spawned_stream{
+        std::move(suspended), nullptr,
+        std::make_shared<resume_stream>(resume_stream{std::move(setup), std::move(*files)})};
   // Lazy: it is not resumed before its first message.
   auto handle =
       spawn_pinned<stream_actor, caf::lazy_init>(home, std::move(setup), std::move(*files));
