@@ -101,11 +101,11 @@ private:
       warn("the store is encrypted, and this backup is NOT: use --key-file with a new directory");
     const jetstream::run_output counted{[this](const auto& line) { on_line(line); }, out_.progress};
     result<bool> done = false;
-    const auto ran = run_as_backup_owner(command_.directory, pid_, [&](const std::string& path) {
-      storage::posix_file_system files;
+    const auto work = [&](storage::file_system& files, const std::string& path) {
       done = jetstream::run_backup(server, {files, path, *key}, only_, counted,
                                    static_cast<std::uint64_t>(command_.keep));
-    });
+    };
+    const auto ran = run_as_backup_owner(command_.directory, pid_, work);
     return ran ? done : ran.error();
   }
 

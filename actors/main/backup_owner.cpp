@@ -56,13 +56,29 @@ backup_user owner_of_file(const struct stat& file) {
   return {file.st_uid, file.st_gid == 0 ? no_group : file.st_gid, {}};
 }
 
-/// Returns the owner for a directory of root's that others may write to: the server's user if that
-/// has made runs there, and otherwise root. Nobody else gets the messages by placing a file there.
-result<struct stat> owner_of_shared(const std::string& directory,
+bool become_user(const backup_user& user) {
+  const int grouped =
+      user.name.empty() ? ::setgroups(0, nullptr) : ::initgroups(user.name.c_str(), user.group);
+  return grouped == 0 && ::setegid(user.group) == 0 && ::seteuid(user.id) == 0;
+}
+
+bool may_user_write(const backup_user& user, int folder) {
+  const rollback become_root([group = ::getegid()] {
+    [[maybe_unused]] const bool failed = ::seteuid(0) != 0 || ::setegid(group) != 0;
+  });
+  return become_user(user) && ::faccessat(folder, ".", W_OK | X_OK, AT_EACCESS) == 0;
+}
+
+/// Returns the owner for a `folder` of root's that others may write to: the server's user if that
+/// has made runs there or could make the first one, and otherwise root. Nobody else gets the
+/// messages by placing a file there.
+result<struct stat> owner_of_shared(const std::string& directory, int folder,
                                     const std::vector<backup_entry>& entries, pid_t server) {
   struct stat owner {};
   struct stat process {};
   ::stat(("/proc/" + std::to_string(server)).c_str(), &process);
+  if (entries.empty() && process.st_uid != 0 && may_user_write(owner_of_file(process), folder))
+    return process;
   for (const backup_entry& entry : entries) {
     if (entry.about.st_uid == 0) continue;
     if (entry.about.st_uid != process.st_uid)
@@ -75,16 +91,10 @@ result<struct stat> owner_of_shared(const std::string& directory,
   return owner;
 }
 
-bool become_user(const backup_user& user) {
-  const int grouped =
-      user.name.empty() ? ::setgroups(0, nullptr) : ::initgroups(user.name.c_str(), user.group);
-  return grouped == 0 && ::setegid(user.group) == 0 && ::seteuid(user.id) == 0;
-}
-
 } // namespace
 
 result<void> run_as_backup_owner(const std::string& directory, pid_t server,
-                                 const std::function<void(const std::string& path)>& work) {
+                                 const backup_work& work) {
   const std::filesystem::path wanted{directory};
   const std::filesystem::path existing = nearest_existing_folder(wanted);
   const int folder = ::open(existing.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -94,12 +104,18 @@ result<void> run_as_backup_owner(const std::string& directory, pid_t server,
   const std::vector<backup_entry> entries =
       is_root && existing == wanted ? backup_entries(directory) : std::vector<backup_entry>{};
   if (owned.st_uid == 0 && (owned.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-    const auto shared = owner_of_shared(directory, entries, server);
+    const auto shared = owner_of_shared(directory, folder, entries, server);
     if (!shared) return shared.error();
+    if (shared->st_uid == 0) {
+      storage::linkless_file_system files(folder, existing.string());
+      work(files, directory);
+      return {};
+    }
     owned = *shared;
   }
+  storage::posix_file_system files;
   if (!is_root || owned.st_uid == 0) {
-    work(directory);
+    work(files, directory);
     return {};
   }
   const backup_user user = owner_of_file(owned);
@@ -118,7 +134,7 @@ result<void> run_as_backup_owner(const std::string& directory, pid_t server,
   // The user may be unable to pass the folders above, as those of a container's volume.
   const bool is_cut_off =
       ::faccessat(AT_FDCWD, existing.c_str(), X_OK, AT_EACCESS) != 0 && ::fchdir(folder) == 0;
-  work(is_cut_off ? wanted.lexically_relative(existing).string() : directory);
+  work(files, is_cut_off ? wanted.lexically_relative(existing).string() : directory);
   return {};
 }
 

@@ -11,15 +11,19 @@
 #include <string>
 
 #include "protocol/result.hpp"
+#include "storage/files/file_system.hpp"
 
 namespace troupe {
 
+using backup_work = std::function<void(storage::file_system& files, const std::string& path)>;
+
 /// Calls `work` with a path of `directory`. If root runs the process and another user owns the
 /// directory, it first gives that user the runs that belong to root, and `work` runs as that user.
-/// The owner of a missing directory is that of the nearest one above it. May change the working
-/// directory. The process must have no other work meanwhile.
+/// The owner of a missing directory is that of the nearest one above it. Where root stays root and
+/// others may write, `files` follows no link. May change the working directory. The process must
+/// have no other work meanwhile.
 result<void> run_as_backup_owner(const std::string& directory, pid_t server,
-                                 const std::function<void(const std::string& path)>& work);
+                                 const backup_work& work);
 
 /// Returns an error with a remedy if this user cannot read the directory or a run because it
 /// belongs to root, as after `sudo troupe backup` of 0.2.0.

@@ -16,6 +16,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <exception>
+#include <filesystem>
 #include <mutex>
 #include <span>
 #include <string>
@@ -268,14 +269,61 @@ private:
   read_cache::file_id id_;
 };
 
-result<std::shared_ptr<file>> open_file(const std::string& path, int flags,
-                                        const std::shared_ptr<blind_reads>& blind,
-                                        const std::shared_ptr<const file_closer>& closer) {
-  const int fd = uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
+/// `fd` is the result of open(2) with `flags`.
+result<std::shared_ptr<file>> adopt_file(int fd, const std::string& path, int flags,
+                                         const std::shared_ptr<blind_reads>& blind,
+                                         const std::shared_ptr<const file_closer>& closer) {
   if (fd < 0) return failure((flags & O_CREAT) != 0 ? "creating" : "opening", path);
   auto opened = std::make_shared<posix_file>(fd, path, blind, closer);
   if ((flags & O_CREAT) != 0) opened->on_change(0, UINT64_MAX); // inodes are used again
   return std::shared_ptr<file>{std::move(opened)};
+}
+
+result<std::shared_ptr<file>> open_file(const std::string& path, int flags,
+                                        const std::shared_ptr<blind_reads>& blind,
+                                        const std::shared_ptr<const file_closer>& closer) {
+  const int fd = uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); });
+  return adopt_file(fd, path, flags, blind, closer);
+}
+
+result<std::vector<directory_entry>> list_and_close(DIR* opened, const std::string& directory) {
+  if (opened == nullptr) return failure("listing", directory);
+  const std::unique_ptr<DIR, int (*)(DIR*)> closer{opened, &::closedir};
+  std::vector<directory_entry> entries;
+  errno = 0;
+  while (const dirent* entry = ::readdir(opened)) {
+    const std::string name = entry->d_name;
+    if (name == "." || name == "..") continue;
+    struct stat about {};
+    const bool known = ::fstatat(::dirfd(opened), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0;
+    note_progress();
+    entries.push_back({name, known && S_ISDIR(about.st_mode)});
+    errno = 0;
+  }
+  if (errno != 0) return failure("listing", directory);
+  std::sort(entries.begin(), entries.end(),
+            [](const directory_entry& a, const directory_entry& b) { return a.name < b.name; });
+  return entries;
+}
+
+/// `fd` is the result of open(2). Returns whether the file system syncs folders.
+result<bool> sync_and_close(int fd, const std::string& path) {
+  const descriptor opened{fd};
+  if (fd < 0) return failure("opening", path);
+  if (uninterrupted([&] { return ::fsync(fd); }) == 0) return true;
+  if (errno != EINVAL) return failure("syncing", path);
+  return false;
+}
+
+/// `fd` is the result of open(2), and `kind` an operation of flock(2).
+result<std::shared_ptr<void>> lock_opened(int fd, const std::string& path, int kind) {
+  if (fd < 0) return failure("opening", path);
+  auto held = std::make_shared<descriptor>(fd);
+  if (uninterrupted([&] { return ::flock(fd, kind | LOCK_NB); }) == 0)
+    return std::shared_ptr<void>{std::move(held)};
+  if (errno == EWOULDBLOCK)
+    return error{errc::unavailable, path + " is locked: another process uses this folder"};
+  return failure("locking", path);
 }
 
 } // namespace
@@ -320,24 +368,7 @@ result<void> posix_file_system::remove(const std::string& path) {
 }
 
 result<std::vector<directory_entry>> posix_file_system::list(const std::string& directory) {
-  DIR* const opened = ::opendir(directory.c_str());
-  if (opened == nullptr) return failure("listing", directory);
-  const std::unique_ptr<DIR, int (*)(DIR*)> closer{opened, &::closedir};
-  std::vector<directory_entry> entries;
-  errno = 0;
-  while (const dirent* entry = ::readdir(opened)) {
-    const std::string name = entry->d_name;
-    if (name == "." || name == "..") continue;
-    struct stat about {};
-    const bool known = ::fstatat(::dirfd(opened), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0;
-    note_progress();
-    entries.push_back({name, known && S_ISDIR(about.st_mode)});
-    errno = 0;
-  }
-  if (errno != 0) return failure("listing", directory);
-  std::sort(entries.begin(), entries.end(),
-            [](const directory_entry& a, const directory_entry& b) { return a.name < b.name; });
-  return entries;
+  return list_and_close(::opendir(directory.c_str()), directory);
 }
 
 result<void> posix_file_system::make_directory(const std::string& path) {
@@ -360,11 +391,9 @@ result<void> posix_file_system::make_directory(const std::string& path) {
 }
 
 result<void> posix_file_system::sync_directory(const std::string& path) {
-  const descriptor opened{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  if (opened.fd < 0) return failure("opening", path);
-  if (uninterrupted([&] { return ::fsync(opened.fd); }) == 0) return {};
-  if (errno != EINVAL) return failure("syncing", path);
-  syncs_directories_ = false;
+  const auto synced = sync_and_close(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC), path);
+  if (!synced) return synced.error();
+  if (!*synced) syncs_directories_ = false;
   return {};
 }
 
@@ -377,14 +406,95 @@ uint64_t posix_file_system::free_bytes(const std::string& directory) {
 
 result<std::shared_ptr<void>> posix_file_system::lock(const std::string& path) {
   const int flags = access_ == file_access::read_only ? O_RDONLY : O_RDWR | O_CREAT;
-  auto held = std::make_shared<descriptor>(::open(path.c_str(), flags | O_CLOEXEC, 0600));
-  if (held->fd < 0) return failure("opening", path);
   const int kind = access_ == file_access::read_only ? LOCK_SH : LOCK_EX;
-  if (uninterrupted([&] { return ::flock(held->fd, kind | LOCK_NB); }) == 0)
-    return std::shared_ptr<void>{std::move(held)};
-  if (errno == EWOULDBLOCK)
-    return error{errc::unavailable, path + " is locked: another process uses this folder"};
-  return failure("locking", path);
+  return lock_opened(::open(path.c_str(), flags | O_CLOEXEC, 0600), path, kind);
+}
+
+std::vector<std::string> linkless_file_system::names_below(const std::string& path) const {
+  std::vector<std::string> names;
+  for (const std::filesystem::path& name : std::filesystem::path{path}.lexically_relative(top_))
+    if (!name.empty() && name != ".") names.push_back(name.string());
+  return names;
+}
+
+int linkless_file_system::in_folder_of(const std::string& path,
+                                       const std::function<int(int, const char*)>& call) const {
+  const std::vector<std::string> names = names_below(path);
+  descriptor below{-1};
+  int at = folder_;
+  for (size_t i = 0; i + 1 < names.size(); ++i) {
+    at = ::openat(at, names[i].c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (at < 0) return -1;
+    const descriptor above{std::exchange(below.fd, at)};
+  }
+  return call(at, names.empty() ? "." : names.back().c_str());
+}
+
+int linkless_file_system::open_below(const std::string& path, int flags) const {
+  return in_folder_of(path, [flags](int folder, const char* name) {
+    // With O_NONBLOCK a named pipe does not make the call wait.
+    return ::openat(folder, name, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+  });
+}
+
+result<std::shared_ptr<file>> linkless_file_system::create(const std::string& path) {
+  if (auto ok = remove_file(*this, path); !ok) return ok.error();
+  constexpr int flags = O_RDWR | O_CREAT | O_EXCL;
+  return adopt_file(open_below(path, flags), path, flags, blind_, nullptr);
+}
+
+result<std::shared_ptr<file>> linkless_file_system::open(const std::string& path) {
+  return adopt_file(open_below(path, O_RDWR), path, O_RDWR, blind_, nullptr);
+}
+
+result<void> linkless_file_system::rename(const std::string& from, const std::string& to) {
+  const int done = in_folder_of(from, [&](int old_folder, const char* old_name) {
+    return in_folder_of(to, [&](int folder, const char* name) {
+      return ::renameat(old_folder, old_name, folder, name);
+    });
+  });
+  if (done != 0) return failure("renaming " + from + " to", to);
+  return {};
+}
+
+result<void> linkless_file_system::remove(const std::string& path) {
+  const int done = in_folder_of(path, [](int folder, const char* name) {
+    const int unlinked = ::unlinkat(folder, name, 0);
+    return unlinked != 0 && errno == EISDIR ? ::unlinkat(folder, name, AT_REMOVEDIR) : unlinked;
+  });
+  if (done != 0) return failure("removing", path);
+  return {};
+}
+
+result<std::vector<directory_entry>> linkless_file_system::list(const std::string& directory) {
+  descriptor opened{open_below(directory, O_RDONLY | O_DIRECTORY)};
+  DIR* const listing = opened.fd < 0 ? nullptr : ::fdopendir(opened.fd);
+  if (listing != nullptr) opened.fd = -1;
+  return list_and_close(listing, directory);
+}
+
+result<void> linkless_file_system::make_directory(const std::string& path) {
+  const auto make = [](int folder, const char* name) { return ::mkdirat(folder, name, 0700); };
+  std::filesystem::path above = top_;
+  for (const std::string& name : names_below(path)) {
+    const std::string inner = (above / name).string();
+    if (in_folder_of(inner, make) == 0) {
+      if (auto ok = sync_directory(above.string()); !ok) return ok;
+    } else if (errno != EEXIST || descriptor{open_below(inner, O_PATH | O_DIRECTORY)}.fd < 0) {
+      return failure("creating", inner);
+    }
+    above = inner;
+  }
+  return {};
+}
+
+result<void> linkless_file_system::sync_directory(const std::string& path) {
+  const auto synced = sync_and_close(open_below(path, O_RDONLY | O_DIRECTORY), path);
+  return synced ? result<void>{} : synced.error();
+}
+
+result<std::shared_ptr<void>> linkless_file_system::lock(const std::string& path) {
+  return lock_opened(open_below(path, O_RDWR | O_CREAT), path, LOCK_EX);
 }
 
 } // namespace troupe::storage

@@ -62,4 +62,33 @@ private:
   std::atomic<bool> syncs_directories_{true};
 };
 
+/// The disk below a folder that other users may change at any time. It follows no symbolic link
+/// there, and `create` replaces a name instead of emptying its file, which may have other names.
+class linkless_file_system final : public file_system {
+public:
+  /// `folder` is a descriptor of `top`, and must outlive this. All paths begin with `top`.
+  linkless_file_system(int folder, std::string top) : folder_(folder), top_(std::move(top)) {}
+
+  result<std::shared_ptr<file>> create(const std::string& path) override;
+  result<std::shared_ptr<file>> open(const std::string& path) override;
+  result<void> rename(const std::string& from, const std::string& to) override;
+  result<void> remove(const std::string& path) override;
+  result<std::vector<directory_entry>> list(const std::string& directory) override;
+  result<void> make_directory(const std::string& path) override;
+  result<void> sync_directory(const std::string& path) override;
+  result<std::shared_ptr<void>> lock(const std::string& path) override;
+
+private:
+  std::vector<std::string> names_below(const std::string& path) const;
+  /// Returns what `call` returns for the descriptor of the path's folder and its last name, or -1
+  /// with errno if that folder cannot be reached.
+  int in_folder_of(const std::string& path, const std::function<int(int, const char*)>& call) const;
+  /// Returns a descriptor, or -1 with errno.
+  int open_below(const std::string& path, int flags) const;
+
+  const int folder_;
+  const std::string top_;
+  const std::shared_ptr<blind_reads> blind_ = std::make_shared<blind_reads>();
+};
+
 } // namespace troupe::storage

@@ -103,6 +103,13 @@ TEST_CASE("file system: the disk, the memory and the faulty one keep the same pr
     posix_file_system files;
     check_port(files, folder.path);
   }
+  SECTION("linkless") {
+    const temporary_directory folder;
+    const int top = ::open(folder.path.c_str(), O_PATH | O_CLOEXEC);
+    linkless_file_system files{top, folder.path};
+    check_port(files, folder.path);
+    ::close(top);
+  }
   SECTION("memory") {
     memory_file_system files;
     check_port(files, "root");
@@ -111,6 +118,31 @@ TEST_CASE("file system: the disk, the memory and the faulty one keep the same pr
     troupe::storage::test::faulty_file_system files{1};
     check_port(files, "root");
   }
+}
+
+TEST_CASE("file system: the linkless one changes nothing outside its folder") {
+  const temporary_directory folder, outside;
+  const std::string kept = outside.path + "/kept", in = folder.path + "/";
+  posix_file_system plain;
+  REQUIRE(replace_file(plain, kept, "kept"));
+  std::filesystem::create_symlink(outside.path, in + "folder");
+  std::filesystem::create_symlink(outside.path + "/new", in + "lock");
+  std::filesystem::create_symlink(kept, in + "soft");
+  std::filesystem::create_hard_link(kept, in + "hard");
+  const int top = ::open(folder.path.c_str(), O_PATH | O_CLOEXEC);
+  linkless_file_system files{top, folder.path};
+  CHECK_FALSE(files.create(in + "folder/kept"));
+  CHECK_FALSE(files.make_directory(in + "folder/new"));
+  CHECK_FALSE(files.rename(in + "hard", in + "folder/new"));
+  CHECK_FALSE(files.remove(in + "folder/kept"));
+  CHECK_FALSE(remove_tree(files, in + "folder"));
+  CHECK_FALSE(files.lock(in + "lock"));
+  CHECK_FALSE(files.open(in + "soft"));
+  CHECK(files.create(in + "soft"));
+  CHECK(files.create(in + "hard"));
+  ::close(top);
+  REQUIRE(plain.list(outside.path)->size() == 1);
+  CHECK(*read_file(plain, kept) == "kept");
 }
 
 TEST_CASE("file system: folders and files are only for their owner") {

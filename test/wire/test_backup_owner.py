@@ -66,6 +66,30 @@ class AsRoot(BackupCase):
         self.assertEqual((self.owners(), (self.to / "2.run").exists()), ({USER}, True))
         self.assertIn("belongs neither to root nor", command(self.server, "backup", str(self.to), code=1)[0]["error"])
 
+    def test_the_first_run_in_a_shared_directory_goes_to_the_server_s_user_if_that_may_write(self) -> None:
+        service = self.service()
+        for group, inner, owner in (USER, "", USER), (USER, "new", USER), (USER - 1, "", 0):
+            with self.subTest(group=group, inner=inner):
+                shared = self.home / f"shared-{group}{inner}"
+                shared.mkdir()
+                os.chown(shared, 0, group)
+                shared.chmod(0o775)
+                self.to = shared / inner
+                command(None, "backup", str(self.to), str(service))
+                self.assertEqual((self.owners(), self.scheduled(service)[0]), ({owner}, 0 if owner else 1))
+
+    def test_root_follows_no_link_that_appears_in_a_shared_directory_during_its_run(self) -> None:
+        outside = pathlib.Path(self.folder())
+        self.to.mkdir()
+        self.to.chmod(0o777)
+        for _ in range(2):
+            self.backup(self.server, "--keep", "1")
+        with self.stalled_backup(self.server, 3) as finish:
+            (self.to / "3.run").rename(outside / "moved")
+            (self.to / "3.run").symlink_to(outside / "moved")
+            self.assertEqual(finish(), 1)
+        self.assertEqual([path.name for path in (outside / "moved").iterdir()], ["1.s2"])
+
     def test_files_of_root_get_a_remedy_and_its_next_run_hands_them_over(self) -> None:
         service = self.service()
         for _ in range(2):

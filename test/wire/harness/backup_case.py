@@ -5,7 +5,7 @@ import fcntl
 import os
 import pathlib
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from . import Server, pub, server_binary, wait_until
@@ -37,16 +37,23 @@ class BackupCase(ReplicaCase):
         return subprocess.run([*limited, "backup", self.to, str(server.pid), *args], capture_output=True, text=True, check=False).stdout
 
     @contextlib.contextmanager
-    def stalled_backup(self, server: Server, run: int) -> Iterator[None]:
-        """A run that waits at a full pipe after its first stream. It is killed at the end."""
+    def stalled_backup(self, server: Server, run: int) -> Iterator[Callable[[], int]]:
+        """A run that waits at a full pipe after its first stream. It is killed at the end, unless the
+        yielded function has let it finish, which returns its exit code."""
         source, sink = os.pipe()
         self.addCleanup(os.close, source)
         os.write(sink, bytes(fcntl.fcntl(sink, fcntl.F_SETPIPE_SZ, 4096)))
         with subprocess.Popen([server_binary(), "backup", self.to, str(server.pid)], stdout=sink) as process:
             os.close(sink)
+
+            def finish() -> int:
+                while os.read(source, 4096):
+                    pass
+                return process.wait()
+
             try:
                 wait_until((self.to / f"{run}.run/1.s2").exists, "the run's first file")
-                yield
+                yield finish
             finally:
                 process.kill()
 
