@@ -115,6 +115,14 @@ void write_backup_status(json_writer& w, const statusz_view& view) {
   w.end_object();
 }
 
+std::string peer_backups_text(json_value status) {
+  std::string out;
+  for (const json_value server : status.at("/backup/failed_on").items())
+    if (server.text() != status["server_name"].text())
+      out += (out.empty() ? ", a backup has failed on " : " and ") + printable(server.text());
+  return out;
+}
+
 std::string backup_status_text(json_value status) {
   const json_value backup = status["backup"];
   if (!backup.exists()) return {};

@@ -17,6 +17,9 @@ void find_backup_problems(const survey& node, std::vector<finding>& found);
 /// so the peers that have answered count too. Only numbers are taken from their answers.
 void write_backup_status(json_writer& w, const statusz_view& view);
 
+/// Returns the clause of the headline that names the other servers with a failed run, or nothing.
+std::string peer_backups_text(json_value status);
+
 /// Returns the lines of `troupe status` for that member of the page.
 std::string backup_status_text(json_value status);
 

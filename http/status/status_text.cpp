@@ -74,9 +74,11 @@ std::string text_table(const text_rows& rows) {
 
 std::string headline_text(json_value s) {
   const bool leaving = s["lame_duck"].flag();
-  return fmt::format("{}: {}{} (troupe {}, up {})\n", printable_at(s, "/server_name"),
-                     printable_at(s, "/status"), leaving ? ", in lame duck mode" : "",
-                     printable_at(s, "/version"), printable_at(s, "/uptime"));
+  const std::string own = printable_at(s, "/status"), backups = peer_backups_text(s);
+  return fmt::format("{}: {}{}{} (troupe {}, up {})\n", printable_at(s, "/server_name"),
+                     own == "ok" && !backups.empty() ? "warning" : own,
+                     leaving ? ", in lame duck mode" : "", backups, printable_at(s, "/version"),
+                     printable_at(s, "/uptime"));
 }
 
 std::string level_text(json_value js) {

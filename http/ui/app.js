@@ -67,6 +67,7 @@ function showHeader(status) {
   const n = problemCount(status);
   if (n > 0) showHealth(counted(n, "problem"), status.status);
   else if (status.lame_duck) showHealth("lame duck", "warning");
+  else if (status.backup?.failed_on.length) showHealth("backup failed", "warning");
   else showHealth("healthy", "ok");
 }
 

@@ -67,6 +67,29 @@ backup_scope bounded_scope(const backup_scope& scope) {
   return {bounded_text(scope.directory), bounded_text(scope.account), bounded_text(scope.stream)};
 }
 
+/// Returns the path with a null byte in place of each date. A date begins with four digits and has
+/// at least six, which single separators may part. The numbers of disks and addresses are none.
+std::string without_dates(std::string_view path) {
+  constexpr std::string_view digits = "0123456789", separators = "-_./:T ";
+  const auto is_at = [&path](std::size_t at, std::string_view chars) {
+    return at < path.size() && chars.find(path[at]) != chars.npos;
+  };
+  std::string out;
+  while (!path.empty()) {
+    std::size_t end = 0, count = 0;
+    if (std::min(path.find_first_not_of(digits), path.size()) >= 4)
+      for (; is_at(end, digits) || (is_at(end, separators) && is_at(end + 1, digits)); ++end)
+        if (is_at(end, digits)) ++count;
+    out += count >= 6 ? '\0' : path.front();
+    path.remove_prefix(count >= 6 ? end : 1);
+  }
+  return out;
+}
+
+backup_scope schedule_of(const backup_scope& scope) {
+  return {without_dates(scope.directory), scope.account, scope.stream};
+}
+
 } // namespace
 
 bool backup_scope::covers(const backup_scope& other) const {
@@ -124,13 +147,15 @@ void backup_history::begin(const backup_scope& scope, std::uint64_t began) {
 }
 
 void backup_history::succeed(const backup_scope& scope, std::uint64_t began) {
-  const backup_record& good = close_run(scope, began);
+  backup_record& good = close_run(scope, began);
+  good.last_good = good.last_began;
+  const backup_scope schedule = schedule_of(good.scope);
   for (backup_record& one : records_) {
-    if (!good.scope.covers(one.scope)) continue;
+    if (!schedule.covers(schedule_of(one.scope))) continue;
     one.failure.clear();
     one.failed_since = 0;
+    if (one.scope.directory != good.scope.directory) one.last_good = 0; // so it goes below
   }
-  records_.back().last_good = good.last_began;
   std::erase_if(records_, [](const backup_record& one) {
     return one.last_good == 0 && one.failure.empty() && one.open_runs == 0;
   });

@@ -48,7 +48,8 @@ public:
 
   /// Opens a run. Exactly one of the next three functions closes it.
   void begin(const backup_scope& scope, std::uint64_t began);
-  /// Ends the failures of all scopes that `scope` covers.
+  /// Ends the failures of all scopes that `scope` covers. Directories whose paths differ only in a
+  /// date belong to one schedule, so it also drops the records of those streams for other dates.
   void succeed(const backup_scope& scope, std::uint64_t began);
   void fail(const backup_scope& scope, std::uint64_t began, std::string_view reason);
   /// Fails a run that has ended without a result.

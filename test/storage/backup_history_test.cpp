@@ -35,6 +35,26 @@ TEST_CASE("backup history: good runs in many directories displace no failure") {
   CHECK(history.records().back().scope.directory == "/99");
 }
 
+TEST_CASE("backup history: a good run replaces those of its schedule in directories of other dates") {
+  const auto replaces = [](const backup_scope& good, const backup_scope& failed) {
+    backup_history history;
+    add_run(history, failed, 10);
+    add_run(history, failed, 20, "full");
+    add_run(history, good, 30);
+    CHECK(history.records().back().last_good == 30);
+    CHECK(history.records().front().failure.empty() == (history.records().size() == 1));
+    return history.records().size() == 1;
+  };
+  CHECK(replaces({"/b/2027-01-01"}, {"/b/2026-12-31"}));
+  CHECK(replaces({"/b/2027/02/troupe"}, {"/b/2027/01/troupe", "A"}));
+  CHECK(replaces({"/b/n1-20270106T0017"}, {"/b/n1-20270105T1817"}));
+  CHECK_FALSE(replaces({"/b/2027-01-06", "A"}, {"/b/2027-01-05"}));
+  CHECK_FALSE(replaces({"/daily/2027-01-06"}, {"/weekly/2027-01-03"}));
+  CHECK_FALSE(replaces({"/disk2/2027-01-05"}, {"/disk1/2027-01-05"}));
+  CHECK_FALSE(replaces({"/net/192.168.1.11"}, {"/net/192.168.1.10"}));
+  CHECK_FALSE(replaces({"/b/port-4223"}, {"/b/port-4222"}));
+}
+
 TEST_CASE("backup history: the largest one is read again, with equal scopes") {
   const std::string name = "\xff" + std::string(5000, '\x01');
   backup_history history;

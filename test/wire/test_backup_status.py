@@ -124,6 +124,15 @@ class Status(BackupCase):
         server.kill()
         self.fails(self.serve())
 
+    def test_the_next_good_run_of_a_schedule_with_dated_directories_ends_its_failure(self) -> None:
+        server = self.with_streams()
+        command(server, "backup", str(self.to / "2027-01-04"))
+        command(server, "backup", str(self.to / "2027-01-05"), "--key-file", str(self.to / "key"), code=1)
+        self.fails(server, "--key-file")
+        command(server, "backup", str(self.to / "2027-01-06"))
+        self.fails(server)
+        self.assertEqual(self.directories(server), ["ok"])
+
     def test_a_run_without_streams_exits_with_0_and_is_no_good_one(self) -> None:
         server = self.serve()
         self.assertIn("found no stream", command(server, "backup", str(self.to))[-1]["text"])
@@ -162,6 +171,7 @@ class Status(BackupCase):
     def test_each_server_of_a_cluster_shows_them(self) -> None:
         for server in self.good_and_failed_in_a_cluster():
             wait_until(lambda s=server: " ago) on n0\n           a run on n1 has FAILED\n" in status(s), "both runs")
+            self.assertRegex(status(server), r"^n1: warning \(|^n[02]: warning, a backup has failed on n1 \(")
 
     def test_the_dashboard_shows_them(self) -> None:
         browser.require()
@@ -170,6 +180,7 @@ class Status(BackupCase):
             page.open(f"http://127.0.0.1:{other.monitor_port}/ui")
             page.shows("#problems", "Server n1: backup failed")
             page.shows("#backups", "ago) on n0", "Failed on")
+            page.shows("#health", "backup failed")
             page.open(f"http://127.0.0.1:{failed.monitor_port}/ui")
             page.shows("#problems", "A backup has failed", "no such stream", "--forget")
             page.shows("#backups", "ago) on n0", f"{self.to}, stream MISSING: failed; last good run none")
