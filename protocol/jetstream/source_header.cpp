@@ -38,6 +38,8 @@ std::string write_source_header(const source_position& at, std::string_view subj
 
 std::optional<source_position> read_source_header(std::string_view value) {
   enum word : size_t { stream, sequence, filters, destinations, subject, identity, count };
+  // The words end up in the lines of a checkpoint, and the message may stem from an archive.
+  if (value.find('\n') != std::string_view::npos) return std::nullopt;
   std::array<std::string_view, count> words;
   for (std::string_view& one : words) {
     one = value.substr(0, value.find(' '));

@@ -49,7 +49,8 @@ struct copy_bench final : stream_port {
     reopen();
   }
   void load_text(const std::string& checkpoint) {
-    sources->load({{}, ">sources", checkpoint, 0, {}});
+    sources->load(
+        {.entry = storage::metadata_writer{storage::metadata_kind::sources}, .text = checkpoint});
   }
   /// Also ends the mirror.
   void edit(const std::function<void(std::vector<stream_source>&)>& change) {
@@ -472,4 +473,44 @@ TEST_CASE("source: beyond the limit of its backlog it asks again once that is st
   b.f.core->remove_acked(stream_seq{1});
   b.sources->drain_backlog(b.f.now, b.f.out);
   CHECK(has(b.next_request(), "Troupe-Position: 2 2"));
+}
+
+TEST_CASE("source: keeps no delivery behind a message that is too large", "[jetstream]") {
+  copy_bench b(false);
+  const auto limit_size = [&](int bytes) {
+    stream_config config = b.f.core->config();
+    config.max_msg_size = bytes;
+    b.f.core->change(config, b.f.now);
+    b.sources->configure();
+    b.sources->drain_backlog(b.f.now, b.f.out);
+  };
+  limit_size(1);
+  b.copy_until(3);
+  b.sources->drain_backlog(b.f.now, b.f.out);
+  CHECK(b.next_request().empty());
+  CHECK(b.sources->inboxes().empty());
+  CHECK((b.info().is_blocked && b.info().lag == 3));
+  limit_size(-1);
+  CHECK(!b.next_request().empty());
+  b.accept("one");
+  b.deliver(2, 2 * second_ns), b.deliver(3, 3 * second_ns); // the origin has deleted the first
+  CHECK(b.copied() == std::vector{2, 3});
+}
+
+TEST_CASE("source: a start that release 0.2.0 kept as its position is no rewind", "[jetstream]") {
+  copy_bench b(false);
+  b.edit([](auto& all) { all[0].opt_start_seq = 51; });
+  b.reopen();
+  b.load_text("0\nO 50 > > > one");
+  CHECK(has(b.next_request(), R"("opt_start_seq":51)"));
+  CHECK(!has(b.request.headers, "Troupe-Position"));
+}
+
+TEST_CASE("source: the header of a stored message adds no line to the checkpoint", "[jetstream]") {
+  copy_bench b(false);
+  const std::string header = "Nats-Stream-Source: O 5 > > a x\n.$JS.API.CONSUMER.DELETE.V.C\ny";
+  b.f.core->append_sourced("a", stream_fixture::block(header), "", b.f.now, b.f.out);
+  b.reopen();
+  b.next_request();
+  CHECK(!has(b.sources->positions(), "DELETE.V.C"));
 }

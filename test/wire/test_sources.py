@@ -3,7 +3,7 @@
 import os
 
 from harness import pub, wait_until
-from harness.edges import EdgeCase, numbered
+from harness.edges import Edge, EdgeCase, numbered
 from harness.peer import recent_go_server
 from harness.reload_case import troupe_only
 from harness.status_case import problems
@@ -54,6 +54,29 @@ class OfTroupe(EdgeCase):
         self.assertTrue(self.has_eight())
         self.at(self.edge).api("STREAM.PURGE.Q", {"seq": 9})
         self.await_copies(numbered("old", 3) + numbered("lost", 5) + numbered("new", 7)[5:])
+
+    def test_a_mirror_that_fills_again_is_no_rewound_origin(self) -> None:
+        if self.edge_binary:
+            self.skipTest("nats-server does not tell that its stream is such a mirror")
+        far = Edge("far", self.folder(), [self.leaf_port])
+        self.addCleanup(far.kill)
+        far.start()
+        self.at(far).create("F", subjects=["f"])
+        self.at(self.edge).create("Q", mirror={"name": "F", "external": {"api": "$JS.far.API"}})
+        self.declare("CREATE", sources=[self.origin()])
+        self.edge.take_image()
+        for body in numbered("old", 3):
+            self.at(far).publish("f", body)
+        self.await_copies(numbered("old", 3))
+        far.stop()
+        self.hub.stop()
+        self.edge.restart(self.edge.online, rewinds=True)
+        self.hub.start()
+        wait_until(lambda: "mirror that is behind" in str(self.at(self.hub).api("STREAM.INFO.ALL")["sources"]), "the source's error")
+        far.start()
+        self.at(far).publish("f", b"new")
+        self.await_copies(numbered("old", 3) + [b"new"])
+        self.assertEqual(problems(self.hub.server, "origin_rewound"), [])
 
     def test_an_edit_repeats_no_job_and_loses_none(self) -> None:
         self.at(self.edge).create("Q", subjects=["q.*"], retention="workqueue")

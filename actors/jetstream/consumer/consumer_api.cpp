@@ -270,6 +270,10 @@ std::optional<consumer_answer> describe_origin(const consumer_call& call, consum
     return refused(call, make_api_error(api_errc::consumer_stream_identity_mismatch, identity));
   std::optional<history_report>& report = call.progress.history;
   const storage::stream_store& store = consumers.stream().store();
+  if (is_refilling_mirror(call.headers, consumers.stream().config(), store.totals()))
+    return refused(call, make_api_error(api_errc::consumer_create,
+                                        "the origin is a mirror that is behind this copy; the copy "
+                                        "goes on when that mirror has caught up"));
   if (const auto missing = report_on_position(call.headers, store, call.now, report))
     return after(answer<stream_seq>{{}, {}, missing});
   header_builder headers;

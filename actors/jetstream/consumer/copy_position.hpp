@@ -10,6 +10,7 @@
 #include "actors/jetstream/consumer/delivery_step.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/history_check.hpp"
+#include "protocol/jetstream/stream_config.hpp"
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
@@ -34,6 +35,15 @@ inline std::optional<stream_seq> report_on_position(std::string_view headers,
   }
   report = {value(store.totals().last), time, now};
   return std::nullopt;
+}
+
+/// Returns whether a mirror has lost messages that the reader has, and holds no newer one. It takes
+/// them from its own origin again, so only its next messages show whether the history is new.
+inline bool is_refilling_mirror(std::string_view headers, const stream_config& config,
+                                const storage::store_state& own) {
+  const std::optional<history_position> at = position_in(headers);
+  return at && config.mirror && config.retention == retention_policy::limits
+         && value(own.last) < at->sequence && own.last_time <= at->anchor.time;
 }
 
 class copy_position {

@@ -65,6 +65,13 @@ bool has_to_wait(const publish_result& how) {
          || how.what == publish_result::outcome::needs_read;
 }
 
+/// Returns whether the stream has refused the message for what it is, and not for a lack of room.
+bool is_unfit(const std::optional<api_error>& why) {
+  return why && !is(*why, api_errc::stream_store_failed)
+         && !is(*why, api_errc::insufficient_resources)
+         && !is(*why, api_errc::account_resources_exceeded);
+}
+
 } // namespace
 
 source_core::source_core(source_host& host, stream_source config, bool is_mirror)
@@ -83,7 +90,8 @@ source_core::source_core(source_host& host, stream_source config, bool is_mirror
   deadline_ = never;
 }
 
-void source_core::set_start(const stream_source& config) {
+void source_core::on_update(const stream_source& config) {
+  if (has_backlog() && is_unfit(refusal_)) drop_backlog(0); // the origin may have deleted it
   config_.opt_start_seq = config.opt_start_seq;
   config_.opt_start_time = config.opt_start_time;
   progress_.state.start = source_start(config);
@@ -94,6 +102,9 @@ void source_core::resume_at(const source_state& saved) {
   progress_.state.identity = saved.identity;
   progress_.state.edit = saved.edit;
   progress_.state.since = saved.since;
+  // Release 0.2.0 kept the configured start as a position, also one beyond the origin's end.
+  if (saved.at.anchor.time == 0 && saved.at.sequence + 1 == config_.opt_start_seq)
+    progress_.state.at = {};
 }
 
 stream_source_info source_core::info(std::int64_t now) const {
@@ -496,12 +507,22 @@ std::optional<stream_seq> source_core::drain_backlog(std::int64_t now, step_budg
     budget.spend(1 + bytes / 1024);
     const publish_result how = take(m, parse_ack_subject(m.reply).value(), now, out);
     if (how.what == publish_result::outcome::needs_read) return how.seq;
+    if (is_unfit(refusal_) && backlog_.size() > 1) keep_only_refused(now);
     if (has_to_wait(how) || !has_backlog()) break;
     backlog_.pop();
     host_.backlog_bytes -= bytes;
     answer_flow_control(out);
   }
   return std::nullopt;
+}
+
+void source_core::keep_only_refused(std::int64_t now) {
+  const message_backlog all = std::exchange(backlog_, {});
+  backlog_.push(all.front());
+  host_.backlog_bytes -= all.bytes() - backlog_.bytes();
+  received_ -= all.size() - 1;
+  undelivered_ += all.size() - 1;
+  retry({}, now);
 }
 
 void source_core::drop_backlog(std::int64_t now) {

@@ -40,8 +40,8 @@ public:
 
   const stream_source& config() const { return config_; }
   /// Takes the start of an updated configuration with the same key. It applies only while the
-  /// source has no position.
-  void set_start(const stream_source& config);
+  /// source has no position. A message that is unfit for the stream is fetched again.
+  void on_update(const stream_source& config);
   /// Returns what the checkpoint keeps, with the last message that it has copied or passed.
   const source_state& state() const { return progress_.state; }
   /// Takes all of `saved` but its key and its start.
@@ -126,6 +126,9 @@ private:
   void answer_flow_control(held_answers& out);
   void on_delivery(const published_message& m, const ack_subject& about, std::int64_t now,
                    held_answers& out);
+  /// Ends the consumer behind a message that no room would let in. The deliveries that follow it
+  /// would take the host's memory from the other sources for good.
+  void keep_only_refused(std::int64_t now);
   /// Copies or passes a delivery. It has to be repeated after `refused` and `needs_read`.
   publish_result take(const published_message& m, const ack_subject& about, std::int64_t now,
                       held_answers& out);

@@ -88,7 +88,7 @@ void source_set::remove_unwanted(const wanted_sources& wanted) {
   for (auto it = sources_.begin(); it != sources_.end();) {
     auto& [key, source] = *it;
     if (const auto kept = wanted.find(key); kept != wanted.end()) {
-      source.set_start(*kept->second);
+      source.on_update(*kept->second);
       source.on_siblings_changed();
       ++it;
       continue;
@@ -209,9 +209,9 @@ void source_set::add_checkpoint_to(std::vector<storage::stored_consumer>& out) {
   saved_until_ = host_.stream.store().totals().last;
   if (const auto mirror = sources_.find(""); mirror != sources_.end())
     saved_identity_ = mirror->second.state().identity;
-  out.push_back(storage::make_metadata(storage::metadata_kind::sources,
-                                       sources_.contains("") ? checkpoint_text(saved_until_)
-                                                             : positions()));
+  out.push_back(
+      storage::make_metadata(storage::metadata_kind::sources,
+                             sources_.contains("") ? checkpoint_text(saved_until_) : positions()));
 }
 
 std::string source_set::positions() const {

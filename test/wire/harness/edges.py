@@ -43,10 +43,10 @@ class EdgeCase(ReplicaCase):
     edge_binary: str | None = None
 
     def setUp(self) -> None:
-        port = free_port()
-        (self.hub,) = self.plan([hub_config(port)])
+        self.leaf_port = free_port()
+        (self.hub,) = self.plan([hub_config(self.leaf_port)])
         self.hub.cluster = ""
-        self.edge = Edge("edge", self.folder(), [port])
+        self.edge = Edge("edge", self.folder(), [self.leaf_port])
         self.edge.binary = self.edge_binary
         self.addCleanup(self.edge.kill)
         self.hub.start()
