@@ -88,7 +88,7 @@ void source_set::remove_unwanted(const wanted_sources& wanted) {
   for (auto it = sources_.begin(); it != sources_.end();) {
     auto& [key, source] = *it;
     if (const auto kept = wanted.find(key); kept != wanted.end()) {
-      source.set_start(*kept->second);
+      source.on_update(*kept->second);
       source.on_siblings_changed();
       ++it;
       continue;
