@@ -29,6 +29,15 @@ std::string described(const op& sub) {
   return out + ", SID " + std::string(sub.sid);
 }
 
+/// Out of line, so that other publishes do not pay for its stack frame.
+[[gnu::noinline]] bool publish_relayed(client_port& port, const op& o, int64_t max_payload) {
+  op relayed = o;
+  const std::string payload =
+      mqtt::without_stored_copy(o.payload, relayed.header_bytes, max_payload);
+  relayed.payload = payload;
+  return port.publish_copy(relayed);
+}
+
 } // namespace
 
 client_core::client_core(client_port& port, const session_settings* settings, nanos now)
@@ -333,11 +342,7 @@ bool client_core::route(const op& o) {
   if (o.header_bytes <= 0
       || !mqtt::has_stored_copy(o.payload.substr(0, static_cast<size_t>(o.header_bytes))))
     return port_.publish(o);
-  op relayed = o;
-  const std::string payload =
-      mqtt::without_stored_copy(o.payload, relayed.header_bytes, max_payload());
-  relayed.payload = payload;
-  return port_.publish_copy(relayed);
+  return publish_relayed(port_, o, max_payload());
 }
 
 bool client_core::publish_known_ack(const op& o) {
