@@ -38,6 +38,31 @@ struct lost_server {
   int64_t lost_ms = 0;
 };
 
+/// The fixture's channel is a device's old server, and a second channel is its new one.
+struct two_servers {
+  two_servers() {
+    s.lag_ms = 123'456'789;
+    s.greet();
+    s.submit_bytes({});
+  }
+  void connect_at_the_new_one() {
+    parcel_head head{.channel = channel_id{8}, .greeting = 1, .life = s.life, .number = 1};
+    s.core->on_parcel(encode_fields(head) + encode_fields(hello_body{1 << 20, false}));
+    head.kind = parcel_kind::operations;
+    s.core->on_parcel(encode_fields(head)
+                      + encode_fields(operation{troupe::test::mqtt_store::request(1, "device")}));
+    s.work();
+  }
+  bool is_admitted_at_the_old_one() {
+    s.submit(troupe::test::mqtt_store::request(1, "device"));
+    s.pass(1s);
+    REQUIRE(s.attached.member == member_id{1});
+    return s.attached.is_kept;
+  }
+
+  troupe::test::mqtt_store s;
+};
+
 } // namespace
 
 TEST_CASE_METHOD(lost_server, "mqtt wills: none follows a message after the loss", "[mqtt]") {
@@ -74,6 +99,26 @@ TEST_CASE_METHOD(lost_server, "mqtt wills: one that is superseded is not routed"
   CHECK(published_on("w") == (newer == 0 ? 1 : 0));
   CHECK(has_dropped_will() == (newer != 0));
   CHECK(s.records(record_kind::will) == 0);
+}
+
+TEST_CASE_METHOD(two_servers, "mqtt wills: a CONNECT from a stalled link undoes no later one",
+                 "[mqtt]") {
+  s.pass(20s);
+  connect_at_the_new_one();
+  s.pass(5s);
+  const bool is_stalled = GENERATE(false, true);
+  if (is_stalled) s.lag_ms += 24'000;
+  for (int beats = GENERATE(0, 5); beats > 0; --beats) // they arrive in the same burst
+    s.core->on_parcel(encode_fields(s.head()));
+  CHECK(is_admitted_at_the_old_one() == !is_stalled);
+}
+
+TEST_CASE_METHOD(two_servers, "mqtt wills: a step of a clock does not pass for a stall", "[mqtt]") {
+  s.lag_ms += GENERATE(-3'600'000, 3'600'000);
+  s.submit_bytes({});
+  connect_at_the_new_one();
+  s.pass(1s);
+  CHECK(is_admitted_at_the_old_one());
 }
 
 } // namespace troupe::mqtt::wills_test

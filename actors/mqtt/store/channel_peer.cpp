@@ -15,7 +15,7 @@ bool channel_peer::welcome(uint64_t greeting, uint32_t part_bytes, level_number 
     greeting_ = greeting;
     part_bytes_ = part_bytes;
     batch_ = field_writer(level);
-    batches_ = sent_bytes_ = heard_ = 0;
+    batches_ = sent_bytes_ = heard_ = sent_before_trip_ = 0;
     is_greeted_ = true;
     has_spoken_ = false;
     told_marks_.reset();
@@ -34,9 +34,14 @@ void channel_peer::drop_greeting() {
   waiting.clear();
 }
 
-void channel_peer::on_head(const parcel_head& head) {
+void channel_peer::on_head(const parcel_head& head, int64_t now_ms) {
   has_spoken_ = true;
   heard_ = std::clamp(head.heard_bytes, heard_, sent_bytes_);
+  if (heard_ > sent_before_trip_) {
+    sent_before_trip_ = sent_bytes_;
+    clock.on_round_trip();
+  }
+  clock.on_parcel(head.sent_ms, now_ms);
   confirm(head.confirmed);
 }
 

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "actors/mqtt/store/channel_clock.hpp"
 #include "actors/mqtt/store/parcel.hpp"
 #include "actors/mqtt/store/store_records.hpp"
 
@@ -53,7 +54,7 @@ public:
   /// Sends nothing more before the next hello.
   void drop_greeting();
   /// Takes the figures of a parcel with operations.
-  void on_head(const parcel_head& head);
+  void on_head(const parcel_head& head, int64_t now_ms);
   /// Forgets the refusals that the channel has heard.
   void confirm(uint64_t number);
   bool is_congested() const { return sent_bytes_ + batch_.view().size() > heard_ + window_bytes; }
@@ -76,6 +77,7 @@ public:
   std::unordered_map<member_id, stored_session*> members;
   std::vector<reader_number> waiting; // for its window
   parcel_joiner joiner;
+  channel_clock clock;
   int64_t heard_ms = 0; // Unix time up to which its server is known to have lived
   uint32_t silent_s = 0;
   bool has_changed = false; // since `stored_at`, by an operation that must not be repeated
@@ -94,6 +96,7 @@ private:
   std::string subject_;
   uint64_t life_, greeting_ = 0;
   uint64_t batches_ = 0, sent_bytes_ = 0, heard_ = 0; // since the greeting
+  uint64_t sent_before_trip_ = 0;                     // when the present round trip began
   uint64_t messages_ = 0, messages_before_batch_ = 0;
   field_writer batch_;
   std::unique_ptr<std::array<sent_message, remembered_messages>> sent_;

@@ -46,15 +46,14 @@ bool is_sound_will(const message_parts& will) {
          && !is_reserved_subject(will.subject, true);
 }
 
-reason session_table::apply(channel_peer& from, const operation& op, int64_t sent_ms) {
+reason session_table::apply(channel_peer& from, const operation& op) {
   return std::visit(
       [&]<class Op>(const Op& one) {
         const auto member = from.members.find(one.member);
         stored_session* const session = member == from.members.end() ? nullptr : member->second;
         if constexpr (std::is_same_v<Op, attach_op>) {
           constexpr int64_t year_ms = int64_t{365} * 24 * 3600 * 1000;
-          const auto age_ms = static_cast<int64_t>(static_cast<uint64_t>(sent_ms)
-                                                   - static_cast<uint64_t>(one.since_ms));
+          const int64_t age_ms = from.clock.age_ms(one.since_ms, s_.now_ms);
           if (session) answer(from, one, session->record.came_ms, reason::session_taken_over);
           else attach(from, one, std::clamp<int64_t>(age_ms, 0, year_ms));
           return reason::success;

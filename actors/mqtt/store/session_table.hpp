@@ -21,8 +21,7 @@ public:
 
   explicit session_table(store_state& state) : s_(state) {}
 
-  /// `sent_ms`: see `parcel_head`.
-  reason apply(channel_peer& from, const operation& op, int64_t sent_ms);
+  reason apply(channel_peer& from, const operation& op);
   /// Stores a message with QoS 1 or 2 if a subscription wants it.
   reason take_message(const message_parts& message, reader_number origin);
   /// Its holder has gone. The session may end with that.

@@ -123,6 +123,7 @@ void store_core::take_hello(const parcel& in) {
   peer.has_changed |= is_new;
   peer.silent_s = 0;
   peer.heard_ms = s_.now_ms;
+  peer.clock.on_parcel(head.sent_ms, s_.now_ms);
   if (head.greeting > peer.greeting()) {
     drop_greeting(peer);
     // Operations without a lasting effect were confirmed without a record.
@@ -138,7 +139,7 @@ void store_core::take_operations(channel_peer& peer, parcel in, step_budget& bud
   outcomes& done = peer.record.done;
   peer.silent_s = 0;
   peer.heard_ms = s_.now_ms;
-  peer.on_head(in.head);
+  peer.on_head(in.head, s_.now_ms);
   if (obeys_marks_) peer.tell({*obeys_marks_}); // before the answers that let its clients publish
   if (!peer.is_congested()) feed_.on_room(peer);
   std::string joined;
@@ -157,7 +158,7 @@ void store_core::take_operations(channel_peer& peer, parcel in, step_budget& bud
   for (field_reader ops = in.reader(); !ops.rest().empty(); budget.spend()) {
     ops(op);
     if (!ops.is_ok() || done.refused.size() >= most_refusals) return give_up(peer);
-    const reason code = table_.apply(peer, op, in.head.sent_ms);
+    const reason code = table_.apply(peer, op);
     ++done.through;
     if (is_failure(code)) done.refused.push_back({done.through, code});
   }
