@@ -241,7 +241,7 @@ std::optional<stored_will> publish_core::will_to_store() const {
   if (!will_ || !is_allowed(subject, will_->headers.reply) || subject.empty()) return std::nullopt;
   std::string longest =
       retained_block(subject, will_->headers.block, true, {{}, context_.port.user_name()});
-  longest.append(expiry_line_bytes + will_id_line_bytes + will_condition_line_bytes, ' ');
+  longest.append(expiry_line_bytes + will_id_line_bytes, ' ');
   if (!context_.member->channel().port().terms().carries(longest, will_->payload))
     return std::nullopt;
   return stored_will{std::move(subject), will_->headers.block, will_->payload, will_->delay_s,

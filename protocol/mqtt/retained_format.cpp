@@ -57,6 +57,10 @@ bool may_be_of_connection(std::string_view block, uint64_t connection) {
                : find_header(block, origin_header).has_value();
 }
 
+std::string without_connection(std::string_view block) {
+  return remove_header(block, connection_header);
+}
+
 retained_value read_retained(std::string_view block, std::string_view body, std::string& buffer) {
   const auto text = block.empty() ? std::nullopt : find_header(block, retained_flags_header);
   if (!text) {

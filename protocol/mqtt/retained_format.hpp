@@ -21,6 +21,7 @@ std::string retained_block(std::string_view subject, std::string_view block, boo
 /// Returns whether that connection may have written the record. Records of nats-server and of
 /// release 0.2.0 name none, so any connection may have written those.
 bool may_be_of_connection(std::string_view block, uint64_t connection);
+std::string without_connection(std::string_view block);
 
 struct retained_value {
   std::string_view body; // empty: a marker of a deletion

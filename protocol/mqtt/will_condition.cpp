@@ -1,5 +1,6 @@
 #include "protocol/mqtt/will_condition.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 #include "protocol/headers.hpp"
@@ -47,6 +48,14 @@ std::optional<will_condition> will_condition_of(std::string_view block) {
   if (!take_number(text, found.connection) || !take_time(found.due_ms) || !take_time(found.sent_ms))
     return std::nullopt;
   return found;
+}
+
+std::string without_will_lines(std::string_view block) {
+  return without_connection(without_will_condition(block));
+}
+
+size_t will_lines_bytes(std::string_view block) {
+  return std::min(block.size() - without_will_lines(block).size(), will_condition_line_bytes);
 }
 
 bool supersedes_will(std::string_view record_block, int64_t stored_ms, const will_condition& will,

@@ -26,6 +26,12 @@ std::string with_will_condition(std::string_view block, const will_condition& co
 std::string without_will_condition(std::string_view block);
 std::optional<will_condition> will_condition_of(std::string_view block);
 
+/// Returns a record's block without the condition and the connection, for a message that leaves no
+/// room for them. Such a record neither supersedes a will nor is superseded.
+std::string without_will_lines(std::string_view block);
+/// Returns the bytes of those lines, but no more than a server writes.
+size_t will_lines_bytes(std::string_view block);
+
 /// Returns whether the topic's record, with this block and time, is a newer state than the will.
 /// Another will is none, since devices may share a topic for their wills. `stored_ms` and `now_ms`
 /// are by the stream's clock.

@@ -16,7 +16,7 @@ struct lost_server {
     converted_message will;
     REQUIRE_FALSE(to_headers({.topic = "w", .retain = retain}, will));
     attach_op request = troupe::test::mqtt_store::request(2, "b");
-    request.will = stored_will{"w", will.block, "gone", delay_s};
+    request.will = stored_will{"w", will.block, body, delay_s};
     block = will.block;
     s.submit(request);
     s.pass(10s);
@@ -34,7 +34,7 @@ struct lost_server {
   bool has_dropped_will() const { return std::ranges::count(s.reports, "will") == 1; }
 
   troupe::test::mqtt_store s;
-  std::string block;
+  std::string block, body = "gone";
   int64_t lost_ms = 0;
 };
 
@@ -99,6 +99,15 @@ TEST_CASE_METHOD(lost_server, "mqtt wills: one that is superseded is not routed"
   CHECK(published_on("w") == (newer == 0 ? 1 : 0));
   CHECK(has_dropped_will() == (newer != 0));
   CHECK(s.records(record_kind::will) == 0);
+}
+
+TEST_CASE_METHOD(lost_server, "mqtt wills: the condition yields to max_payload", "[mqtt]") {
+  const auto max_payload = static_cast<size_t>(store_turn{}.max_payload);
+  body.resize(max_payload - 120);
+  lose_device(true);
+  s.pass(32s);
+  REQUIRE(published_on("$MQTT.rmsgs.w") > 0);
+  CHECK(s.retained_headers.size() + body.size() <= max_payload);
 }
 
 TEST_CASE_METHOD(two_servers, "mqtt wills: a CONNECT from a stalled link undoes no later one",

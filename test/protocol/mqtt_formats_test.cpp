@@ -160,6 +160,19 @@ TEST_CASE("mqtt wills: the bytes of the condition are fixed", "[mqtt]") {
             .ends_with("\r\nNmqtt-ROrigin:node\r\nNmqtt-RConn:7\r\n\r\n"));
 }
 
+TEST_CASE("mqtt wills: a record can do without their lines", "[mqtt]") {
+  const std::string bare = retained_block("a", plain_block(1), false, {"node", "user"});
+  for (const std::string& block :
+       {bare, retained_block("a", plain_block(1), false, {"node", "user", UINT64_MAX}),
+        with_will_condition(bare, {UINT64_MAX, INT64_MAX, INT64_MAX})}) {
+    CHECK(without_will_lines(block) == bare);
+    CHECK(will_lines_bytes(block) == block.size() - bare.size());
+  }
+  CHECK(will_lines_bytes("") == 0);
+  CHECK(will_lines_bytes("NATS/1.0\r\nNmqtt-Will: " + std::string(999, '1') + "\r\n\r\n")
+        == will_condition_line_bytes);
+}
+
 TEST_CASE("mqtt wills: only a later message of another connection supersedes one", "[mqtt]") {
   constexpr int64_t due = 1'000'000'000, now = due + 30'000, hour = 3'600'000;
   const auto record = [](uint64_t connection) {

@@ -1,9 +1,13 @@
 """MQTT across leaf connections: one session store for both ends, or one for each."""
 
+import base64
+import re
+
 from harness.leaf_case import LeafCase, leaf_port, remote
 from harness.mqtt import PUBACK
-from harness.mqtt_cluster import Line, account_of, await_session, block, brief, numbers, payloads, troupe_only
+from harness.mqtt_cluster import RETAINED, Line, account_of, await_session, block, brief, numbers, payloads, troupe_only
 from harness.mqtt_scenarios import OneStore, TwoStores
+from harness.replica_case import Caller
 from harness.server import DEADLINE, patience, wait_until
 
 HUB = "jetstream { domain: hub }\n"
@@ -53,6 +57,32 @@ class LeafOnTheHubsStore(OneStore, LeafCase):
                 self.connected(edge).publish("kept", body, 1, retain=True)
                 self.assertTrue(self.retained_at(edge, "kept") == {"kept": body})
                 self.assertEqual(self.line.connections, 1)
+
+    def test_the_headers_for_late_wills_take_no_room_from_a_retained_message(self):
+        limit = 4096
+        for bound in ("max_payload", "max_msg_size"):
+            hub, edge = self.sites(f"max_payload: {limit}\n" if bound == "max_payload" else "")
+            api = Caller(self, hub).api
+
+            def retain(body, as_will, at=edge):
+                if as_will:
+                    self.connected(at, will=("kept", body, 1), will_retain=True).vanish()
+                else:
+                    self.connected(at).publish("kept", body, 1, retain=True)
+                wait_until(lambda: self.retained_at(at, "kept") == {"kept": body}, f"{len(body)} retained bytes")
+
+            for as_will in (False, True):
+                with self.subTest(bound, as_will=as_will):
+                    retain(b"small", as_will)
+                    if bound == "max_msg_size":
+                        config = api(f"STREAM.INFO.{RETAINED}")["config"] | {bound: limit}
+                        self.assertNotIn("error", api(f"STREAM.UPDATE.{RETAINED}", config))
+                    record = api(f"STREAM.MSG.GET.{RETAINED}", {"last_by_subj": "$MQTT.rmsgs.kept"})["message"]
+                    headers, lines = re.subn(rb"Nmqtt-(RConn|Will):.*\n", b"", base64.b64decode(record["hdrs"]))
+                    self.assertEqual(lines, 1)
+                    spare = 8 if as_will else 0  # the length of its message id varies
+                    retain(b"r" * (limit - len(headers) - spare), as_will)
+            self.assertEqual(self.line.connections, 1)
 
     def test_messages_wait_while_the_link_is_broken(self):
         hub, edge = self.sites()

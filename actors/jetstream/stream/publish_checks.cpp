@@ -74,12 +74,17 @@ struct publish_checks {
 
   objection seal() const { return refuse_if(config.sealed, api_errc::stream_sealed); }
 
+  /// Returns the size that `max_msg_size` bounds.
+  std::size_t limited_bytes() const {
+    const std::size_t all = m.headers.size() + m.body.size();
+    return config.name == mqtt::retained_stream ? all - mqtt::will_lines_bytes(m.headers) : all;
+  }
+
   objection size() const {
     if (m.subject.size() > max_field_bytes
         || (config.storage == storage_type::file && bytes() > max_file_message_bytes))
       return store_failed("message too large");
-    if (config.max_msg_size >= 0
-        && m.headers.size() + m.body.size() > limit_of(config.max_msg_size))
+    if (config.max_msg_size >= 0 && limited_bytes() > limit_of(config.max_msg_size))
       return publish_result::refusal(api_errc::stream_message_exceeds_maximum);
     return refuse_if(m.headers.size() > max_field_bytes, api_errc::stream_header_exceeds_maximum);
   }

@@ -156,11 +156,13 @@ void step_queue::write(size_t place) {
                             channel_.reply_for('w', member_.id(), ticket));
   };
   message.open_writes = 0;
-  if (!message.retained_headers.empty())
-    send(to_retained, retained_prefix,
-         message.is_will
-             ? with_will_condition(message.retained_headers, member_.own_will_condition())
-             : message.retained_headers);
+  if (!message.retained_headers.empty()) {
+    std::string headers = message.retained_headers;
+    if (message.is_will) headers = with_will_condition(headers, member_.own_will_condition());
+    if (!channel_.port().terms().carries(headers, message.body))
+      headers = without_will_lines(headers);
+    send(to_retained, retained_prefix, headers);
+  }
   if (message.open_writes != 0 && channel_.lacks_store()) member_.note_retained_in_memory();
   message.is_copied |= one.qos > 0 && channel_.awaits_copies();
   if (message.is_copied) send(to_go_stream, copy_prefix, without_message_id(message.headers));

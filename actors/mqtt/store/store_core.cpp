@@ -63,7 +63,7 @@ void store_core::take_inputs(step_budget& budget) {
                asked && speaks_level(asked->version)) {
       budget.spend(s_.sessions.size() / 16);
       s_.port.send(next.reply, {},
-                   encode_fields(inquire(s_, table_, *asked, part_bytes_within(max_payload_)),
+                   encode_fields(inquire(s_, table_, *asked, part_bytes_within(s_.max_payload)),
                                  asked->version));
     }
   }
@@ -131,7 +131,7 @@ void store_core::take_hello(const parcel& in) {
     peer.confirm(head.confirmed);
   }
   peer.welcome(head.greeting,
-               part_bytes_of_both(part_bytes_within(max_payload_), hello->part_bytes),
+               part_bytes_of_both(part_bytes_within(s_.max_payload), hello->part_bytes),
                level_for(head));
 }
 
@@ -208,7 +208,7 @@ void store_core::detach_lost(step_budget& budget) {
 store_step store_core::work(const store_turn& turn) {
   s_.now_ms = turn.unix_ns / jetstream::millisecond_ns;
   s_.log.set_time(turn.unix_ns);
-  max_payload_ = turn.max_payload;
+  s_.max_payload = turn.max_payload;
   s_.has_later_records = turn.level >= mqtt_records.since;
   s_.share_bytes = turn.share_bytes;
   s_.room = turn.room;

@@ -99,7 +99,7 @@ private:
   std::deque<input> inputs_;
   std::vector<channel_id> lost_;
   size_t waiting_bytes_ = 0, joining_bytes_ = 0;
-  int64_t max_payload_ = 0, tick_ms_ = 0;
+  int64_t tick_ms_ = 0;
 };
 
 } // namespace troupe::mqtt

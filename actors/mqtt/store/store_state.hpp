@@ -157,6 +157,7 @@ public:
   std::map<channel_id, channel_peer> peers;
   std::deque<reader_number> ready;
   int64_t now_ms = 0;                // Unix time
+  int64_t max_payload = 0;           // below 0: no limit
   uint64_t share_bytes = UINT64_MAX; // of a session
   std::optional<store_room> room;    // see `store_turn`
   bool has_later_records = false;    // all replicas can read them

@@ -90,6 +90,8 @@ void will_outbox::retain(stream_seq number, step_budget& budget) {
   add_will_id(headers, one.progress.id);
   one.condition.sent_ms = s_.now_ms;
   headers = with_will_condition(headers, one.condition);
+  if (s_.max_payload >= 0 && std::cmp_greater(headers.size() + one.body.size(), s_.max_payload))
+    headers = without_will_lines(headers);
   s_.port.retain({std::string(retained_prefix).append(one.subject), headers, one.body}, number);
   repeats_.emplace_back(s_.now_ms + repeat_ms, number);
 }
