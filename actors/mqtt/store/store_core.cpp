@@ -63,7 +63,7 @@ void store_core::take_inputs(step_budget& budget) {
                asked && speaks_level(asked->version)) {
       budget.spend(s_.sessions.size() / 16);
       s_.port.send(next.reply, {},
-                   encode_fields(inquire(s_, table_, *asked, part_bytes_within(max_payload_)),
+                   encode_fields(inquire(s_, table_, *asked, part_bytes_within(s_.max_payload)),
                                  asked->version));
     }
   }
@@ -123,6 +123,7 @@ void store_core::take_hello(const parcel& in) {
   peer.has_changed |= is_new;
   peer.silent_s = 0;
   peer.heard_ms = s_.now_ms;
+  peer.clock.on_parcel(head.sent_ms, s_.now_ms);
   if (head.greeting > peer.greeting()) {
     drop_greeting(peer);
     // Operations without a lasting effect were confirmed without a record.
@@ -130,7 +131,7 @@ void store_core::take_hello(const parcel& in) {
     peer.confirm(head.confirmed);
   }
   peer.welcome(head.greeting,
-               part_bytes_of_both(part_bytes_within(max_payload_), hello->part_bytes),
+               part_bytes_of_both(part_bytes_within(s_.max_payload), hello->part_bytes),
                level_for(head));
 }
 
@@ -138,7 +139,7 @@ void store_core::take_operations(channel_peer& peer, parcel in, step_budget& bud
   outcomes& done = peer.record.done;
   peer.silent_s = 0;
   peer.heard_ms = s_.now_ms;
-  peer.on_head(in.head);
+  peer.on_head(in.head, s_.now_ms);
   if (obeys_marks_) peer.tell({*obeys_marks_}); // before the answers that let its clients publish
   if (!peer.is_congested()) feed_.on_room(peer);
   std::string joined;
@@ -157,7 +158,7 @@ void store_core::take_operations(channel_peer& peer, parcel in, step_budget& bud
   for (field_reader ops = in.reader(); !ops.rest().empty(); budget.spend()) {
     ops(op);
     if (!ops.is_ok() || done.refused.size() >= most_refusals) return give_up(peer);
-    const reason code = table_.apply(peer, op, in.head.sent_ms);
+    const reason code = table_.apply(peer, op);
     ++done.through;
     if (is_failure(code)) done.refused.push_back({done.through, code});
   }
@@ -207,7 +208,7 @@ void store_core::detach_lost(step_budget& budget) {
 store_step store_core::work(const store_turn& turn) {
   s_.now_ms = turn.unix_ns / jetstream::millisecond_ns;
   s_.log.set_time(turn.unix_ns);
-  max_payload_ = turn.max_payload;
+  s_.max_payload = turn.max_payload;
   s_.has_later_records = turn.level >= mqtt_records.since;
   s_.share_bytes = turn.share_bytes;
   s_.room = turn.room;
