@@ -391,7 +391,8 @@ result<void> posix_file_system::make_directory(const std::string& path) {
 }
 
 result<void> posix_file_system::sync_directory(const std::string& path) {
-  const auto synced = sync_and_close(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC), path);
+  const auto synced =
+      sync_and_close(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC), path);
   if (!synced) return synced.error();
   if (!*synced) syncs_directories_ = false;
   return {};

@@ -35,7 +35,8 @@ TEST_CASE("backup history: good runs in many directories displace no failure") {
   CHECK(history.records().back().scope.directory == "/99");
 }
 
-TEST_CASE("backup history: a good run replaces those of its schedule in directories of other dates") {
+TEST_CASE(
+    "backup history: a good run replaces those of its schedule in directories of other dates") {
   const auto replaces = [](const backup_scope& good, const backup_scope& failed) {
     backup_history history;
     add_run(history, failed, 10);
