@@ -170,6 +170,17 @@ TEST_CASE("migration: an open copy knows the ids that a new opening finds") {
   }
 }
 
+TEST_CASE("migration: an open copy keeps only the ids of its duplicate window") {
+  storage::memory_file_system files;
+  auto opened = open_copy(files);
+  constexpr std::int64_t step = std::chrono::nanoseconds(id_window).count() / 10;
+  for (std::int64_t n = 1; n <= 5000; ++n)
+    opened.append("s.a", header_builder().add("Nats-Msg-Id", std::to_string(n)).finish(), "",
+                  n * step);
+  CHECK(opened.store->ids().ledger().between({}, stream_seq{5001}).size() == 10);
+  CHECK(opened.store->ids().ledger().page_count() == 1);
+}
+
 TEST_CASE("migration: a search is repeated only for the sequences that are new to it") {
   using spans = std::vector<sequence_span>;
   match_cache cache;

@@ -53,6 +53,7 @@ void opened_store::append(std::string_view subject, std::string_view headers, st
   const storage::stored_id id{sequence, time, storage::hash_of_id(last_id)};
   store->ids().note(id);
   ids.add(id, last_id);
+  store->ids().forget_through(ids.expired());
 }
 
 void opened_store::skip(std::uint64_t count, std::int64_t time) {
