@@ -1,6 +1,7 @@
 """The pause of a migration reads nothing again, begins only if all traffic can be held, and is not given up by a timer."""
 
 import os
+import subprocess
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -9,12 +10,12 @@ from harness import hpub, wait_until
 from harness.consumers import LONG
 from harness.jetstream import header
 from harness.jetstream_cluster import Node
-from harness.migration import ACCOUNTS, SNAPSHOT, MigrationCase, TrappedMigration, copy_order, desk_order, read_bytes
+from harness.migration import ACCOUNTS, MIGRATING, SNAPSHOT, MigrationCase, TrappedMigration, copy_order, desk_order, read_bytes
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
 from harness.server import free_port
 
-HOLD, RELEASE, SERVE = desk_order(3), desk_order(6), copy_order(2)
+HOLD, RELEASE, LOCATE, SERVE = desk_order(3), desk_order(6), desk_order(8), copy_order(2)
 MB = 10**6
 
 
@@ -85,6 +86,29 @@ class Reads(TrappedMigration):
 
 
 @troupe_only
+class Scaling(MigrationCase):
+    def test_moved_streams_keep_messages_ids_and_consumers(self) -> None:
+        self.begin()
+        kinds = {f"{storage.upper()}{replicas}": (storage, replicas) for storage in ("file", "memory") for replicas in (1, 3)}
+        for name, (storage, replicas) in kinds.items():
+            self.make(name, storage=storage, num_replicas=replicas, duplicate_window=LONG)
+            self.a.insist(f"{name.lower()}.a", "old", header(Nats_Msg_Id="old"))
+            self.a.consumer(stream=name)
+            self.reader(self.cluster.nodes[0]).pull(f"{name}.C").next()
+        self.migrate()
+        self.go.kill()
+        for name, (_, replicas) in kinds.items():
+            for last, wanted in enumerate((4 - replicas, replicas), 2):
+                config = self.a.insist(f"$JS.API.STREAM.INFO.{name}")["config"]
+                self.assertNotIn("error", self.a.insist(f"$JS.API.STREAM.UPDATE.{name}", config | {"num_replicas": wanted}))
+                wait_until(lambda n=name, w=wanted: sum(one["current"] for one in self.group(n).get("replicas", [])) == w - 1, "the scaling")
+                self.assertEqual(self.a.insist(f"{name.lower()}.a", "", header(Nats_Msg_Id="old"))["seq"], 1)
+                self.assertEqual(self.a.store(f"{name.lower()}.a"), last)
+                info = self.a.insist(f"$JS.API.CONSUMER.INFO.{name}.C")
+                self.assertEqual((info["num_ack_pending"], info["num_pending"]), (1, last - 1), name)
+
+
+@troupe_only
 class PastReturn(TrappedMigration):
     def outlasts(self, patterns: list[bytes], awaited: str) -> None:
         nodes = self.begin()
@@ -102,6 +126,104 @@ class PastReturn(TrappedMigration):
 
     def test_a_lost_release_is_repeated(self) -> None:
         self.outlasts([RELEASE], "all servers to reach it")
+
+
+@troupe_only
+class LateComparison(TrappedMigration):
+    def release_uncompared(self, isolates: bool = False) -> "tuple[subprocess.Popen[str], Node]":
+        """The run waits for its comparison until `result_of`. Also returns a node without the stream."""
+        nodes, bystanders = self.begin(), list[Node]()
+        self.make("S", num_replicas=1)
+        self.a.store("s.a", "before")
+        self.a.consumer()
+
+        def choose() -> None:
+            bystanders.extend(one for one in nodes[1:] if "is being copied" not in one.server.log())
+            if isolates:
+                self.trap.isolate(bystanders[0].name)
+
+        self.trap.lost = b"Troupe-Uncounted"
+        self.trap.arm([RELEASE], choose)
+        run = self.start_migrate()
+        wait_until(lambda: run.poll() is not None or bystanders, "the release", 60)
+        self.assertEqual(self.a.store("s.a", "after"), 2)
+        return run, bystanders[0]
+
+    def result_of(self, run: "subprocess.Popen[str]", code: int) -> str:
+        self.assertIsNone(run.poll())
+        self.trap.lost = None
+        text = run.communicate(timeout=120)[0]
+        self.assertEqual(run.returncode, code, text)
+        return text
+
+    def test_the_work_of_clients_is_no_difference(self) -> None:
+        run, node = self.release_uncompared()
+        self.a.ask(self.reader(node).pull().next().reply, "+ACK")
+        self.assertRegex(self.result_of(run, 0), "moved A > S: .*; compared")
+
+    def test_new_messages_hide_none_that_the_copy_lacks(self) -> None:
+        run, _ = self.release_uncompared()
+        self.assertEqual(self.at_go().store("$TROUPE.MOVED.S", "left behind"), 2)
+        self.a.store("s.a", "beyond")
+        self.assertRegex(self.result_of(run, 1), "sequences 2 to 2 after the copy. Troupe LACKS them")
+
+    def test_a_node_without_routes_is_released_at_its_return(self) -> None:
+        run, node = self.release_uncompared(isolates=True)
+        self.trap.isolate("")
+        self.at(node).c.deadline = 30
+        self.assertEqual(self.at(node).store("s.a", "held"), 3)
+        self.assertRegex(self.result_of(run, 0), "moved A > S: .*; compared")
+
+
+@troupe_only
+class LateServer(TrappedMigration):
+    def newcomer(self) -> Node:
+        node = Node("newcomer", self.folder(), MIGRATING)
+        node.routes = self.go.nodes + self.cluster.nodes
+        self.trap.insert([node])
+        self.cluster.nodes.append(node)
+        return node
+
+    def join_during_the_copy(self, *args: str) -> str:
+        """The run waits for the ack of a delivery before its pause."""
+        nodes = self.begin()
+        self.make("S")
+        for _ in range(2):
+            self.a.store("s.a", "before")
+        self.a.consumer()
+        job, later = self.reader(nodes[0]).pull(batch=2).take(2)
+        self.a.ask(later.reply, "+ACK")
+        run = self.start_migrate(*args)
+        wait_until(lambda: "oldest deliveries" in str(nodes[0].server.json("/statusz")), "the wait for the ack", 60)
+        self.cluster.start(node := self.newcomer())
+        self.a.ask(job.reply, "+ACK")
+        text = run.communicate(timeout=120)[0]
+        self.assertEqual((run.returncode, self.at(node).store("s.a", "after")), (0, 3), text)
+        return text
+
+    def test_a_new_member_has_the_stream_copied_again(self) -> None:
+        self.assertRegex(self.join_during_the_copy(), "moved A > S: .*; compared")
+        self.assertEqual(self.cluster.log().count("is being copied"), 2)
+
+    def test_a_forced_run_warns_of_a_new_member(self) -> None:
+        self.assertIn('warning A > S: server "newcomer" has joined', self.join_during_the_copy("--force"))
+
+    def test_a_server_that_has_yet_to_join_holds_no_client(self) -> None:
+        nodes = self.begin()
+        self.make("S")
+        self.trap.arm([rb"\$NRG\.T\..*newcomer"], lambda: None, drops=True)
+        (node := self.newcomer()).start()
+        self.client(node.server)
+        wait_until(lambda: "newcomer" in str(nodes[0].server.json("/routez")), "its route")
+        self.assertRegex(self.migrate(code=1), 'server "newcomer" has 1 client')
+        self.assertEqual(self.served_here(), set())
+
+    def test_a_silent_node_is_not_taken_for_the_one_that_copies(self) -> None:
+        self.begin()
+        self.make("S")
+        self.trap.arm([LOCATE], lambda: None, drops=True)
+        self.assertRegex(self.migrate(code=1), 'failed A > S: server "n.": it does not answer')
+        self.assertEqual(self.a.store("s.a"), 1)
 
 
 @troupe_only

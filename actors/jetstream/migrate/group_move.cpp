@@ -157,7 +157,9 @@ private:
       auto subject = begin_copy(one);
       if (!subject) return subject.error();
       one.copy = std::move(*subject);
-      one.holders = session_.holders_of({one.theirs.name(), {}, {}});
+      auto holders = session_.holders_of({one.theirs.name(), {}, {}});
+      if (!holders) return holders.error();
+      one.holders = std::move(*holders);
       if (auto ok = await_copy(one); !ok) return ok;
     }
     return {};
@@ -212,13 +214,18 @@ private:
 
   /// Servers and clients may have come during the copy. A passing visitor does not cost that copy.
   result<void> check_servers() const {
-    if (run_.options.is_forced) return {};
-    if (const std::string name = session_.new_server(); !name.empty())
-      return error{errc::limit_exceeded,
-                   "server " + go_quote(name) + " has joined during the copy"};
+    await_members(run_);
     result<server_survey> found = server_survey{};
-    settles(run_, [&] { return (found = survey_servers(run_)) && found->risks.empty(); });
+    if (!run_.options.is_forced)
+      settles(run_, [&] { return (found = survey_servers(run_)) && found->risks.empty(); });
     if (!found) return found.error();
+    // After the survey, which takes the clients of each member for held.
+    if (const std::string name = session_.new_server(); !name.empty()) {
+      const std::string joined = "server " + go_quote(name) + " has joined during the copy";
+      if (!run_.options.is_forced) return error{errc::limit_exceeded, joined};
+      for (const member& one : members_)
+        note(run_event::kind::warning, one, joined + ", and holds no traffic in the pause");
+    }
     if (found->risks.empty()) return {};
     return error{errc::unavailable, found->risks.front() + "; or accept that with --force"};
   }
@@ -363,9 +370,11 @@ private:
     if (!theirs)
       return "it has moved, but was not compared: " + theirs.error().context
              + ". Keep nats-server, and run the command again";
-    std::string difference =
-        is_late ? later_difference(*theirs, one.consumers, *one.served)
-                : moved_difference(*theirs, one.consumers, one.report, *one.served);
+    // New messages at Troupe must not hide those that the copy lacks.
+    std::string difference = late_messages(*theirs, one.report.last);
+    if (difference.empty())
+      difference = is_late ? later_difference(*theirs, one.consumers, *one.served)
+                           : moved_difference(*theirs, one.consumers, one.report, *one.served);
     if (const auto noted = one.theirs.note_comparison(difference); !noted && !difference.empty())
       difference += ". A later run may NOT report this, since " + noted.error().context;
     return difference;

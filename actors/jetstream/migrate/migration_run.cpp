@@ -71,6 +71,7 @@ private:
         }))
       return error{errc::unavailable,
                    "this JetStream cluster has no leader yet: see `troupe status`"};
+    await_members(run_);
     for (const cluster_member& one : run_.node.members())
       if (!one.is_up)
         is_blocked_ |=

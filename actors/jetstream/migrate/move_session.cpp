@@ -20,6 +20,10 @@ error refusal_of(const cluster_member& node, const std::string& why) {
   return {errc::unavailable, "server " + go_quote(node.name) + ": " + why};
 }
 
+error silence_of(const cluster_member& node) {
+  return refusal_of(node, "it does not answer: it is down, or lacks `migrate: true`");
+}
+
 } // namespace
 
 bool run_parts::accepts(const std::string& account, const std::string& stream,
@@ -59,6 +63,8 @@ void move_session::renew() {
   renew_at_ = steady_now() + renew_every;
   for (const cluster_member& node : nodes_)
     run_.port.send(request_to(node.id, {move_, desk_step::renew, {}, {}}));
+  for (const cluster_member& node : unreached_)
+    run_.port.send(request_to(node.id, {move_, desk_step::release, name_, released_}));
   for (const std::string& copy : copies_)
     run_.port.send({account_, copy, {}, encode_fields(copy_order{}, run_.port.level())});
 }
@@ -100,8 +106,7 @@ result<std::vector<seen_acks>> move_session::order(desk_step step, nanos patienc
     const std::vector<cluster_member> asked = std::exchange(left, {});
     for (std::size_t n = 0; n < asked.size(); ++n) {
       result<desk_answer>& answer = answers[n];
-      if (!answer)
-        return refusal_of(asked[n], "it does not answer: it is down, or lacks `migrate: true`");
+      if (!answer) return silence_of(asked[n]);
       if (answer->refusal.empty()) std::ranges::move(answer->acks, std::back_inserter(acks));
       else if (answer->may_repeat && steady_now() < until) left.push_back(asked[n]);
       else return refusal_of(asked[n], answer->refusal);
@@ -113,23 +118,28 @@ result<std::vector<seen_acks>> move_session::order(desk_step step, nanos patienc
 
 result<void> move_session::release(const std::vector<moving_stream>& streams,
                                    const std::function<result<void>()>& go_on) {
+  released_ = streams;
   for (std::vector<cluster_member> left = nodes_;; run_.port.pause(ask_again_after)) {
     const auto answers = ask(left, desk_step::release, streams, probe_patience);
     const std::vector<cluster_member> asked = std::exchange(left, {});
     // A node of 0.2.0 refuses for good once its hold has ended.
-    for (std::size_t n = 0; n < asked.size(); ++n)
+    for (std::size_t n = 0; n < asked.size(); ++n) {
       if (answers[n] ? answers[n]->may_repeat : answers[n].error().code == errc::io_failed)
         left.push_back(asked[n]);
+      else if (!answers[n]) unreached_.push_back(asked[n]);
+    }
     if (left.empty()) return {};
     if (auto ok = go_on(); !ok) return ok;
   }
 }
 
-std::vector<cluster_member> move_session::holders_of(const moving_stream& stream) {
+result<std::vector<cluster_member>> move_session::holders_of(const moving_stream& stream) {
   const auto answers = ask(nodes_, desk_step::locate, {stream}, desk_patience);
   std::vector<cluster_member> out;
-  for (std::size_t n = 0; n < nodes_.size(); ++n)
-    if (!answers[n] || answers[n]->refusal.empty()) out.push_back(nodes_[n]);
+  for (std::size_t n = 0; n < nodes_.size(); ++n) {
+    if (!answers[n]) return silence_of(nodes_[n]);
+    if (answers[n]->refusal.empty()) out.push_back(nodes_[n]);
+  }
   return out;
 }
 

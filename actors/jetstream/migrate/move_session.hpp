@@ -37,11 +37,13 @@ public:
   result<std::vector<seen_acks>> order(desk_step step, nanos patience,
                                        const std::vector<moving_stream>& streams = {});
   /// Orders the step `release`, and repeats it at each node that is silent or not ready, until
-  /// `go_on` returns an error. A node without a route holds nothing that could reach the streams.
+  /// `go_on` returns an error. It does not wait for a node without a route; that one gets the order
+  /// with each renewal from then on.
   result<void> release(const std::vector<moving_stream>& streams,
                        const std::function<result<void>()>& go_on);
-  /// Returns the nodes that have the copy of this stream, or may have it.
-  std::vector<cluster_member> holders_of(const moving_stream& stream);
+  /// Returns the node that has the copy of this stream, and all of release 0.2.0, which do not
+  /// tell. A silent node is an error: as a guess, it would later count as having lost the copy.
+  result<std::vector<cluster_member>> holders_of(const moving_stream& stream);
   /// Returns an error if one of these nodes has lost its route or its copy. Silence is no such
   /// proof.
   result<void> check_holders(const std::vector<cluster_member>& holders,
@@ -75,6 +77,8 @@ private:
   routing::account_ptr account_;
   std::string absent_;
   std::vector<cluster_member> nodes_;
+  std::vector<cluster_member> unreached_; // by the release of `released_`
+  std::vector<moving_stream> released_;
   std::vector<std::string> copies_;
   nanos renew_at_{};
 };

@@ -19,10 +19,14 @@ constexpr std::chrono::seconds page_timeout{5}, settle_timeout{2};
 /// Bounds the work that the answers of other servers can cause.
 constexpr std::size_t max_surveyed_servers = 1000;
 
+/// A server has its routes before the catalog lists it, and gets no orders until then.
 std::set<std::string> member_ids(const run_parts& run, const link_census& census) {
-  std::set<std::string> out{run.port.identity().server_id};
+  std::set<std::string> names, out{run.port.identity().server_id};
+  for (const cluster_member& one : run.node.members())
+    if (one.is_up) names.insert(one.name);
   for (const observe::jetstream_peer& peer : census.jetstream_peers)
-    if (peer.is == observe::jetstream_peer::relation::replicates) out.insert(peer.server_id);
+    if (peer.is == observe::jetstream_peer::relation::replicates && names.contains(peer.name))
+      out.insert(peer.server_id);
   return out;
 }
 
@@ -69,6 +73,17 @@ bool settles(const run_parts& run, const std::function<bool()>& is_ready) {
     if (steady_now() >= until || run.journal.is_interrupted() || run.port.is_stopping())
       return false;
   return true;
+}
+
+void await_members(const run_parts& run) {
+  settles(run, [&] {
+    const link_census_ptr census = run.node.shared().census();
+    const std::set<std::string> members = member_ids(run, *census);
+    return std::ranges::all_of(census->jetstream_peers, [&](const observe::jetstream_peer& peer) {
+      return peer.is != observe::jetstream_peer::relation::replicates
+             || members.contains(peer.server_id);
+    });
+  });
 }
 
 result<std::string> ask_server(const run_parts& run, const std::string& id, const char* page,

@@ -32,6 +32,9 @@ result<server_survey> survey_servers(const run_parts& run);
 /// its routes after a start or a reload.
 bool settles(const run_parts& run, const std::function<bool()>& is_ready);
 
+/// Gives the servers that are just joining that moment to become members.
+void await_members(const run_parts& run);
+
 /// Requests a monitoring page, such as ".VARZ", and gives a missing route that moment.
 result<std::string> ask_server(const run_parts& run, const std::string& id, const char* page,
                                const char* body);

@@ -1,6 +1,7 @@
 """Relays the routes of a cluster, and holds them all while a test acts on a chosen message."""
 
 import contextlib
+import json
 import re
 import socket
 import threading
@@ -19,6 +20,9 @@ class RouteTrap(contextlib.ExitStack):
         self._awaited: list[bytes] = []
         self._action: Callable[[], None] = lambda: None
         self._drops = False
+        self._sources: list[tuple[str, socket.socket]] = []  # by the name of the server that sends
+        self._isolated = ""
+        self.lost: bytes | None = None  # no message with this text arrives, whatever is armed
         self.slow_interest: bytes | None = None  # a route stalls before it announces this subject
 
     def insert(self, nodes: list[Node]) -> None:
@@ -40,8 +44,23 @@ class RouteTrap(contextlib.ExitStack):
     def disarm(self) -> None:
         self.arm([], lambda: None)
 
+    def isolate(self, name: str) -> None:
+        """Closes the routes of this server, and refuses new ones until the next call. An empty name isolates none."""
+        with self._lock:
+            self._isolated = name
+            for source in (one for sender, one in self._sources if sender == name):
+                with contextlib.suppress(OSError):
+                    source.shutdown(socket.SHUT_RDWR)
+
+    def admits(self, name: str, source: socket.socket) -> bool:
+        with self._lock:
+            self._sources.append((name, source))
+            return name != self._isolated
+
     def passes(self, message: bytes) -> bool:
         with self._lock:
+            if self.lost and self.lost in message:
+                return False
             if not self._awaited or not re.match(rb"[RH]MSG (\S+ )?" + self._awaited[0], message, re.DOTALL):
                 return True
             if len(self._awaited) > 1:
@@ -67,6 +86,8 @@ class _Relay(Balancer):
                     op += reader.read(int(op.split()[-1]) + 2)
                     if not self.trap.passes(op):
                         continue
+                elif op.startswith(b"INFO ") and (name := json.loads(op[5:]).get("server_name")) and not self.trap.admits(name, source):
+                    break
                 elif op.startswith(b"RS+ ") and self.trap.slow_interest in op.split():
                     time.sleep(0.3)
                 sink.sendall(op)
