@@ -35,6 +35,7 @@ void announce_group_end(routing::shard_actor& shard, std::string_view group,
   const std::string end_group = end_group_of(group);
   deaf_subscriber nobody;
   std::vector<routing::subscription*> all;
+  all.reserve(filters.size() + 1);
   shard.send_interest();
   for (const std::string& filter : filters)
     all.push_back(shard.subscribe(&nobody, filter, end_group, "js"));
