@@ -105,7 +105,9 @@ publish_sender::stream::stream(publish_sender& owner, std::string_view name)
 }
 
 bool publish_sender::stream::is_stalled() const {
-  return is_import ? core.is_stalled(import_stalls_after) : core.is_stalled();
+  return core.is_stalled()
+         || (is_import && core.is_stalled(import_stalls_after)
+             && all.now() >= core.heard_at() + import_stalls_after);
 }
 
 publish_sender::stream& publish_sender::stream_of(std::string_view group) {

@@ -67,21 +67,31 @@ backup_scope bounded_scope(const backup_scope& scope) {
   return {bounded_text(scope.directory), bounded_text(scope.account), bounded_text(scope.stream)};
 }
 
-/// Returns the path with a null byte in place of each date. A date begins with four digits and has
-/// at least six, which single separators may part. The numbers of disks and addresses are none.
-std::string without_dates(std::string_view path) {
+/// Returns the length of the date at the start of `text`, or 0. A date begins with a year of this
+/// century and a month. Further digits belong to it, which single separators may part.
+std::size_t date_length(std::string_view text) {
   constexpr std::string_view digits = "0123456789", separators = "-_./:T ";
-  const auto is_at = [&path](std::size_t at, std::string_view chars) {
-    return at < path.size() && chars.find(path[at]) != chars.npos;
+  const auto is_at = [text](std::size_t at, std::string_view chars) {
+    return at < text.size() && chars.find(text[at]) != chars.npos;
   };
+  const std::size_t month = is_at(4, separators) ? 5 : 4;
+  if (!text.starts_with("20") || !is_at(2, digits) || !is_at(3, digits) || !is_at(month + 1, digits)
+      || text.substr(month, 2) < "01" || text.substr(month, 2) > "12")
+    return 0;
+  std::size_t end = month + 2;
+  while (is_at(end, digits) || (is_at(end, separators) && is_at(end + 1, digits)))
+    ++end;
+  return end;
+}
+
+/// Returns the path with a null byte in place of each date.
+std::string without_dates(std::string_view path) {
   std::string out;
   while (!path.empty()) {
-    std::size_t end = 0, count = 0;
-    if (std::min(path.find_first_not_of(digits), path.size()) >= 4)
-      for (; is_at(end, digits) || (is_at(end, separators) && is_at(end + 1, digits)); ++end)
-        if (is_at(end, digits)) ++count;
-    out += count >= 6 ? '\0' : path.front();
-    path.remove_prefix(count >= 6 ? end : 1);
+    const std::size_t date = date_length(path);
+    const std::size_t other = std::max<std::size_t>(path.find_first_not_of("0123456789"), 1);
+    out += date > 0 ? std::string_view("", 1) : path.substr(0, other);
+    path.remove_prefix(date > 0 ? date : std::min(other, path.size()));
   }
   return out;
 }

@@ -50,6 +50,8 @@ TEST_CASE(
   CHECK(replaces({"/b/2027/02/troupe"}, {"/b/2027/01/troupe", "A"}));
   CHECK(replaces({"/b/n1-20270106T0017"}, {"/b/n1-20270105T1817"}));
   CHECK_FALSE(replaces({"/b/2027-01-06", "A"}, {"/b/2027-01-05"}));
+  CHECK_FALSE(replaces({"/volume_102345678/b"}, {"/volume_102345999/b"}));
+  CHECK_FALSE(replaces({"/port-4222/2027-01-06"}, {"/port-4223/2027-01-05"}));
   CHECK_FALSE(replaces({"/daily/2027-01-06"}, {"/weekly/2027-01-03"}));
   CHECK_FALSE(replaces({"/disk2/2027-01-05"}, {"/disk1/2027-01-05"}));
   CHECK_FALSE(replaces({"/net/192.168.1.11"}, {"/net/192.168.1.10"}));

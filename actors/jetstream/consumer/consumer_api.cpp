@@ -266,11 +266,12 @@ std::optional<consumer_answer> describe_origin(const consumer_call& call, consum
                                                bool refuses_other_identity) {
   const std::string identity = stream_identity(call.facts.created);
   const std::string_view expected = find_header(call.headers, stream_identity_header).value_or("");
-  if (refuses_other_identity && !expected.empty() && expected != identity)
+  const bool is_other = !expected.empty() && expected != identity;
+  if (refuses_other_identity && is_other)
     return refused(call, make_api_error(api_errc::consumer_stream_identity_mismatch, identity));
   std::optional<history_report>& report = call.progress.history;
   const storage::stream_store& store = consumers.stream().store();
-  if (is_refilling_mirror(call.headers, consumers.stream().config(), store.totals()))
+  if (!is_other && is_refilling_mirror(call.headers, consumers.stream().config(), store.totals()))
     return refused(call, make_api_error(api_errc::consumer_create,
                                         "the origin is a mirror that is behind this copy; the copy "
                                         "goes on when that mirror has caught up"));

@@ -316,7 +316,8 @@ stream_setup stream_supervisor::setup_of(slot& s, const stream_entry& stream) co
 void stream_supervisor::on_job_done(disk_job& job) {
   slot& s = slots_.at({job.account, job.name});
   if (stream_entry* stream = s.of.find(s.name)) {
-    stream->successor = std::move(job.carried);
+    // A migration may have left its copy there while the job ran.
+    if (!stream->successor.prepared) stream->successor = std::move(job.carried);
     if (job.spawned.handle) stream->files = job.files;
   }
   s.has_failed_actor |= job.follows_failure; // the job has not run
