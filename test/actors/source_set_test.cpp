@@ -412,11 +412,15 @@ TEST_CASE("source: one that replaces two repeats the copies of neither", "[jetst
   copy_bench b(false);
   b.edit([](auto& all) {
     all[0].filter_subject = "a";
-    all.push_back({.name = "O", .filter_subject = "b"});
+    all.push_back(all[0]);
+    all[1].filter_subject = "b";
   });
   b.reopen();
   b.load_text("0\nO 3 a > > one\nO 1 b > > one");
-  b.edit([](auto& all) { all = {{.name = "O"}}; });
+  b.edit([](auto& all) {
+    all.pop_back();
+    all[0].filter_subject.clear();
+  });
   CHECK(has(b.next_request(), R"("opt_start_seq":2)"));
   b.accept("one", "1000000000", 1);
   b.deliver(2, 2, "b"), b.deliver(3, 3, "a"), b.deliver(4, 4, "a");

@@ -47,7 +47,8 @@ TEST_CASE("status: a source that is full, or whose origin is rewound, has advice
   source.is_blocked = true;
   node.after(0s);
   CHECK(node.after(2s) == "source_blocked");
-  source = {.new_histories = 1};
+  source = {};
+  source.new_histories = 1;
   CHECK(node.after(1s) == "origin_rewound");
   CHECK(node.after(1h).empty());
 }

@@ -20,7 +20,7 @@ error refusal_of(const cluster_member& node, const std::string& why) {
   return {errc::unavailable, "server " + go_quote(node.name) + ": " + why};
 }
 
-error silence_of(const cluster_member& node) {
+error silent_member_error(const cluster_member& node) {
   return refusal_of(node, "it does not answer: it is down, or lacks `migrate: true`");
 }
 
@@ -106,7 +106,7 @@ result<std::vector<seen_acks>> move_session::order(desk_step step, nanos patienc
     const std::vector<cluster_member> asked = std::exchange(left, {});
     for (std::size_t n = 0; n < asked.size(); ++n) {
       result<desk_answer>& answer = answers[n];
-      if (!answer) return silence_of(asked[n]);
+      if (!answer) return silent_member_error(asked[n]);
       if (answer->refusal.empty()) std::ranges::move(answer->acks, std::back_inserter(acks));
       else if (answer->may_repeat && steady_now() < until) left.push_back(asked[n]);
       else return refusal_of(asked[n], answer->refusal);
@@ -137,7 +137,7 @@ result<std::vector<cluster_member>> move_session::holders_of(const moving_stream
   const auto answers = ask(nodes_, desk_step::locate, {stream}, desk_patience);
   std::vector<cluster_member> out;
   for (std::size_t n = 0; n < nodes_.size(); ++n) {
-    if (!answers[n]) return silence_of(nodes_[n]);
+    if (!answers[n]) return silent_member_error(nodes_[n]);
     if (answers[n]->refusal.empty()) out.push_back(nodes_[n]);
   }
   return out;
