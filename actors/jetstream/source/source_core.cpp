@@ -383,7 +383,7 @@ void source_core::stop_mirror(std::int64_t now) {
       + "the mirror; create the mirror anew, or purge the origin up to sequence "
       + std::to_string(last + 1));
   if (!std::exchange(is_stopped_, true))
-    report_new_history("the mirror has stopped: " + why.description);
+    report_new_history("it has stopped mirroring: " + why.description);
   suspects_origin_ = true;
   lag_ = undelivered_ + received_;
   drop_backlog(now);
