@@ -90,7 +90,8 @@ std::string without_dates(std::string_view path) {
   while (!path.empty()) {
     const std::size_t date = date_length(path);
     const std::size_t other = std::max<std::size_t>(path.find_first_not_of("0123456789"), 1);
-    out += date > 0 ? std::string_view("", 1) : path.substr(0, other);
+    if (date > 0) out += '\0';
+    else out += path.substr(0, other);
     path.remove_prefix(date > 0 ? date : std::min(other, path.size()));
   }
   return out;

@@ -120,13 +120,13 @@ void bus_subscriptions::set(const std::set<std::string>& filters) {
 }
 
 void bus_subscriptions::regroup(std::string_view queue, std::string_view import_queue) {
-  if (!follows_imports_) import_queue_ = std::string(import_queue);
-  if (queue == queue_ && import_queue == import_queue_) return;
+  const bool moves = queue != queue_ || (follows_imports_ && import_queue != import_queue_);
+  import_queue_ = std::string(import_queue); // the argument may be a view of it
+  if (!moves) return;
   std::set<std::string> filters;
   add_filters_to(filters);
   set({});
   queue_ = std::string(queue);
-  import_queue_ = std::string(import_queue);
   set(filters);
 }
 
