@@ -120,7 +120,7 @@ void stream_actor::open() {
 
 void stream_actor::start_parts() {
   std::vector<storage::stored_consumer> entries = log_->take_entries();
-  // It resumes without a group although it was to get one.
+  // After a failed scale-up, the log may lack the consumers that were only in memory.
   if (const auto unfiled = std::exchange(unfiled_, nullptr); unfiled && !setup_.group)
     entries = unfiled->complete(std::move(entries), setup_.store.kind);
   const storage::log_content stored(std::move(entries));

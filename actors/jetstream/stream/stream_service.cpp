@@ -278,7 +278,8 @@ void stream_service::take_diverted(const routing::message& m, const publish_stam
   contain([&] { take_message(m, stamp); });
 }
 
-/// A queue would lose the way to the sender of a stamped message, who repeats it instead.
+/// Takes a message or a probe of an import. While the service is diverted it drops the stamped
+/// ones, which their senders repeat.
 void stream_service::take_imported(const routing::message& m, const publish_stamp& stamp) {
   if (is_diverted_ && stamp.number != 0) return;
   if (is_diverted_) return is_pausing() ? pause_->take_publish(m, {}) : divert_(m);
