@@ -420,10 +420,11 @@ private:
             by_count ? fmt::format("it has reached max_msgs of {}", config.max_msgs)
                      : fmt::format("it has reached max_bytes of {}", config.max_bytes));
     }
-    if (stream.info.mirror) check_origin(*stream.info.mirror, title(""));
+    const std::string plain_title = title("");
+    if (stream.info.mirror) check_origin(*stream.info.mirror, plain_title);
     for (const stream_source_info& origin : stream.info.sources)
-      check_origin(origin, title(""));
-    check_options(options_of(config).ignored, title(""));
+      check_origin(origin, plain_title);
+    check_options(options_of(config).ignored, plain_title);
     for (const consumer_info& consumer : stream.consumers) {
       const size_t of_consumer = found_.size();
       const std::string name = consumer_title(consumer.name, config.name);

@@ -3,19 +3,10 @@
 #include <algorithm>
 #include <charconv>
 
+#include "protocol/jetstream/value_text.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
-namespace {
-
-/// Removes the text up to the next separator from `rest`, and returns it.
-std::string_view take_until(std::string_view& rest, char separator) {
-  const std::string_view part = rest.substr(0, rest.find(separator));
-  rest.remove_prefix(std::min(part.size() + 1, rest.size()));
-  return part;
-}
-
-} // namespace
 
 void source_state::advance_to(const source_position& copied) {
   // A copy with a lower sequence stems from a new history, of which the anchor is no part.
@@ -32,14 +23,14 @@ std::string source_start(const stream_source& source) {
 }
 
 std::string_view origin_in_key(std::string_view key) {
-  const std::string_view name = take_until(key, ' ');
+  const std::string_view name = take_field(key, ' ');
   return name.substr(0, name.rfind(":C="));
 }
 
 bool key_matches(std::string_view key, std::string_view subject) {
-  take_until(key, ' ');
-  for (std::string_view filters = take_until(key, ' '); !filters.empty();)
-    if (is_subset_match(subject, take_until(filters, '\f'))) return true;
+  take_field(key, ' ');
+  for (std::string_view filters = take_field(key, ' '); !filters.empty();)
+    if (is_subset_match(subject, take_field(filters, '\f'))) return true;
   return false;
 }
 
@@ -56,24 +47,24 @@ std::optional<source_state> read_source_state(std::string_view line) {
   if (!header) return std::nullopt;
   source_state state{header->key, header->identity, {header->sequence}};
   for (int word = 0; word < words_of_header; ++word)
-    take_until(line, ' ');
+    take_field(line, ' ');
   std::string position = std::to_string(header->sequence);
   for (int word = 0; word < 2; ++word)
-    position.append(" ").append(take_until(line, ' '));
+    position.append(" ").append(take_field(line, ' '));
   state.at = read_history_position(position).value_or(state.at);
-  state.start = take_until(line, ' ');
-  const std::string_view edit = take_until(line, ' ');
+  state.start = take_field(line, ' ');
+  const std::string_view edit = take_field(line, ' ');
   if (edit == "1") state.edit = source_edit::pending;
   if (edit == "2") state.edit = source_edit::begun;
-  const std::string_view since = take_until(line, ' ');
+  const std::string_view since = take_field(line, ' ');
   std::from_chars(since.data(), since.data() + since.size(), state.since);
   return state;
 }
 
 std::string without_origin_consumers(std::string_view checkpoint) {
-  std::string kept(take_until(checkpoint, '\n'));
+  std::string kept(take_field(checkpoint, '\n'));
   while (!checkpoint.empty())
-    if (const auto line = take_until(checkpoint, '\n'); !line.starts_with(origin_consumer_prefix))
+    if (const auto line = take_field(checkpoint, '\n'); !line.starts_with(origin_consumer_prefix))
       kept.append("\n").append(line);
   return kept;
 }
