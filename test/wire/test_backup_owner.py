@@ -102,6 +102,12 @@ class AsRoot(BackupCase):
         self.backup(self.server)
         self.assertEqual((self.owners(), self.scheduled(service, "--keep", 1)[0]), ({USER}, 0))
 
+    def test_root_without_the_right_to_change_its_user_writes_nothing(self) -> None:
+        done = subprocess.run(["setpriv", "--bounding-set=-setuid,-setgid", server_binary(), "backup", self.to, str(self.server.pid)],
+                              capture_output=True, text=True, check=False)
+        self.assertEqual((done.returncode, self.to.exists()), (1, False))
+        self.assertIn(f"belongs to the user {USER}, and root cannot act as that user; run the backup as that user", done.stdout + done.stderr)
+
     def test_links_lead_root_nowhere(self) -> None:
         outside = pathlib.Path(self.folder())
         outside.chmod(0o775)

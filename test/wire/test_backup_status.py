@@ -1,5 +1,6 @@
 """What /statusz, `troupe status` and the dashboard show of `troupe backup`."""
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -94,6 +95,16 @@ class Status(BackupCase):
         self.backup(server)
         self.fails(server)
         self.assertEqual(self.directories(server), ["ok"])
+
+    def test_a_run_that_the_server_refuses_has_failed(self) -> None:
+        server, parent = self.with_streams(), self.to.parent
+        with contextlib.ExitStack() as runs:
+            for name in "abcdefgh":
+                self.to = parent / name
+                runs.enter_context(self.stalled_backup(server, 1))
+            self.to = parent / "ninth"
+            self.backup(server, code=1)
+            self.fails(server, "eight such commands are under way")
 
     def test_a_restart_keeps_a_failure_and_fails_a_run_under_way(self) -> None:
         server = self.with_streams()

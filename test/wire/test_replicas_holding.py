@@ -135,6 +135,19 @@ class StreamImports(ReplicaCase):
         self.assertNotIn("has given up", node.server.log(), "the publisher has waited for that")
         node.server.wait_log('of account "E", for a stream of an account that imports them')
 
+    def test_messages_for_an_absent_stream_are_bounded_and_their_loss_is_reported(self) -> None:
+        holder = self.stream(replicas=1)
+        self.publish_during(holder)
+        node = self.others(holder)[0]
+        exporter = Caller(self, node.server, user="E", **{"pass": "p"})
+        holder.kill()
+        exporter.c.send(pub("e.x", "x" * 500_000) * 160).send("PING\r\n")
+        self.assertEqual(exporter.c.read_op().strip(), b"PONG")
+        node.server.wait_log('imports them, the last on "e.x": too many publishes wait for their streams')
+        wait_until(lambda: "handover_failed" in node.problems(), "the loss in /statusz")
+        self.cluster.start(holder)
+        wait_until(lambda: exporter.c.send(pub("e.last", "")) and "s.a.e.last" in self.subjects(self.at(node)), "the next message")
+
     def test_a_message_that_the_import_refuses_delays_no_other(self) -> None:
         for node in self.cluster.nodes:
             node.reload(ON + accounts(A=ON + 'imports: [{stream: {account: E, subject: e.>}, to: ">"}]', E="exports: [{stream: e.>}]"))
