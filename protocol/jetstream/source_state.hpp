@@ -48,6 +48,8 @@ std::optional<source_state> read_source_state(std::string_view line);
 
 /// The first characters of a checkpoint's other lines. No stream's name has them.
 inline constexpr char replaced_source_prefix = '>', origin_consumer_prefix = '.';
+/// Before the key of a source whose position is still being searched.
+inline constexpr char unplaced_source_prefix = '*';
 
 /// Removes the lines that name consumers. A server sends requests to their subjects, so they must
 /// not come from an archive.

@@ -24,7 +24,7 @@ constexpr std::chrono::microseconds rest_per_source{4};
 constexpr std::size_t max_sources_saved_at_once = 64;
 constexpr std::chrono::milliseconds checkpoint_spacing{100};
 /// Lines of a checkpoint that are no positions.
-constexpr char start_time_mark = '@', identity_mark = '=', search_mark = '*';
+constexpr char start_time_mark = '@', identity_mark = '=';
 
 /// Returns whether `added` goes on where `removed` has ended. The messages that a user's consumer
 /// delivers are not known, so another one starts where its user has put it.
@@ -57,7 +57,7 @@ void source_set::configure() {
     sources_.try_emplace(sources_.end(), key, host_, *one, key.empty());
     if (sources_.size() == before || key.empty()) continue;
     unplaced_.insert(unplaced_.end(), key);
-    if (is_recovering_) added_lines_ += std::string("\n") + search_mark + key;
+    if (is_recovering_) added_lines_ += std::string("\n") + unplaced_source_prefix + key;
     scan_from_ = {};
     scan_end_ = host_.stream.store().totals().last + 1;
   }
@@ -159,7 +159,7 @@ void source_set::load(const storage::metadata_text& checkpoint) {
 }
 
 void source_set::load_line(std::string_view line) {
-  if (line.starts_with(search_mark)) {
+  if (line.starts_with(unplaced_source_prefix)) {
     if (unknown_.erase(std::string(line.substr(1))) > 0) scan_from_ = {};
     return;
   }
@@ -223,7 +223,7 @@ std::string source_set::positions() const {
 std::string source_set::checkpoint_text(stream_seq last) const {
   if (sources_.contains(""))
     return std::string("0\n") + identity_mark + saved_identity_ + host_.consumers.lines();
-  std::string text = std::to_string(value(last));
+  std::string text = storage::write_source_checkpoint(last, {});
   bool lacks_lines = false;
   for (const auto& [key, source] : sources_) {
     if (unplaced_.contains(key)) continue;
@@ -231,7 +231,7 @@ std::string source_set::checkpoint_text(stream_seq last) const {
     else text.append("\n").append(write_source_state(source.state()));
   }
   for (const std::string& key : unplaced_)
-    text += std::string("\n") + search_mark + key;
+    text += std::string("\n") + unplaced_source_prefix + key;
   if (lacks_lines) text += std::string("\n") + start_time_mark + std::to_string(start_time_);
   return text + host_.replaced.lines() + host_.consumers.lines();
 }
