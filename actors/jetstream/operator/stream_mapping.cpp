@@ -216,7 +216,8 @@ std::string stream_mapping::positions_of(std::string_view saved) const {
   std::string out;
   std::istringstream lines{std::string(saved)};
   for (std::string line; std::getline(lines, line);) {
-    const auto key = line.starts_with(unplaced_source_prefix) ? source_keys_.find(line.substr(1)) : source_keys_.end();
+    const auto key = line.starts_with(unplaced_source_prefix) ? source_keys_.find(line.substr(1))
+                                                              : source_keys_.end();
     if (!out.empty()) out += '\n';
     if (key != source_keys_.end()) out += unplaced_source_prefix + key->second;
     else out += source_line_of(line);
