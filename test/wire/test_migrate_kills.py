@@ -12,7 +12,7 @@ from harness import wait_until
 from harness.client import Closed
 from harness.consumers import MS, SECOND
 from harness.jetstream_cluster import Node
-from harness.migration import SNAPSHOT, TrappedMigration, copy_order, desk_order
+from harness.migration import OFFER, SNAPSHOT, TrappedMigration, copy_order, desk_order
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
 from harness.server import Timeout
@@ -26,7 +26,7 @@ PHASES = {
     "subjects": [rb'\$JS\.API\.STREAM\.UPDATE\..*"subjects":\["\$TROUPE'],
     "complete": [copy_order(1)],
     "serve": [copy_order(2)],
-    "offer": [copy_order(2), rb'\$NRG\.T\..*"subjects":\["s\.'],
+    "offer": [copy_order(2), OFFER],
     "release": [desk_order(6)],
 }
 OWN_PAUSE = "2100-01-01T00:00:00Z"
@@ -71,9 +71,7 @@ class Kills(TrappedMigration):
         killed = []
 
         def kill() -> None:
-            node = self.cluster.nodes[0]
-            if victim == "copier":
-                node = wait_until(lambda: [one for one in self.others() if "is being copied" in one.server.log()], "the copier")[0]
+            node = self.copier() if victim == "copier" else self.cluster.nodes[0]
             node.kill()
             killed.append(node)
 

@@ -10,12 +10,11 @@ from harness import hpub, wait_until
 from harness.consumers import LONG
 from harness.jetstream import header
 from harness.jetstream_cluster import Node
-from harness.migration import ACCOUNTS, MIGRATING, SNAPSHOT, MigrationCase, TrappedMigration, copy_order, desk_order, read_bytes
+from harness.migration import ACCOUNTS, COMPARISON, HOLD, LOCATE, MIGRATING, RELEASE, SERVE, SNAPSHOT, MigrationCase, TrappedMigration, read_bytes
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
 from harness.server import free_port
 
-HOLD, RELEASE, LOCATE, SERVE = desk_order(3), desk_order(6), desk_order(8), copy_order(2)
 MB = 10**6
 
 
@@ -111,12 +110,12 @@ class Scaling(MigrationCase):
 @troupe_only
 class PastReturn(TrappedMigration):
     def outlasts(self, patterns: list[bytes], awaited: str) -> None:
-        nodes = self.begin()
+        self.begin()
         self.make("S")
         self.a.store("s.a", "before")
         self.trap.arm(patterns, lambda: None, drops=True)
         run = self.start_migrate()
-        wait_until(lambda: run.poll() is not None or f"waiting for {awaited}" in str(nodes[0].server.json("/statusz")), "the wait", 60)
+        self.await_wait(run, awaited)
         self.trap.disarm()
         self.assertRegex(run.communicate(timeout=120)[0], "moved A > S: .*; compared")
         self.assertEqual((run.returncode, self.a.store("s.a", "after")), (0, 2))
@@ -142,7 +141,7 @@ class LateComparison(TrappedMigration):
             if isolates:
                 self.trap.isolate(bystanders[0].name)
 
-        self.trap.lost = b"Troupe-Uncounted"
+        self.trap.lost = COMPARISON
         self.trap.arm([RELEASE], choose)
         run = self.start_migrate()
         wait_until(lambda: run.poll() is not None or bystanders, "the release", 60)
@@ -152,9 +151,7 @@ class LateComparison(TrappedMigration):
     def result_of(self, run: "subprocess.Popen[str]", code: int) -> str:
         self.assertIsNone(run.poll())
         self.trap.lost = None
-        text = run.communicate(timeout=120)[0]
-        self.assertEqual(run.returncode, code, text)
-        return text
+        return self.output_of(run, code)
 
     def test_the_work_of_clients_is_no_difference(self) -> None:
         run, node = self.release_uncompared()

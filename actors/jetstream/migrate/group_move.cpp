@@ -362,7 +362,11 @@ private:
     const auto may_pass = [](const error& why) {
       return why.code == errc::io_failed || why.code == errc::unavailable;
     };
-    while (!one.served && may_pass(one.served.error()) && keep_waiting(one, "its answer")) {
+    while (!one.served && may_pass(one.served.error())) {
+      if (const auto ok = keep_waiting(one, "its answer"); !ok) {
+        one.served = ok.error();
+        break;
+      }
       run_.port.pause(10 * look_every);
       one.served = read_served_stream(session_, one.theirs.name());
     }

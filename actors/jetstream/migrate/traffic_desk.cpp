@@ -185,7 +185,7 @@ desk_answer traffic_desk::locate(const desk_order& order) const {
       return {"it has lost the copy: see its log"};
     if (const stream_entry& own = of->second.streams.at(stream.name);
         own.state == slot_state::offline)
-      return {"its copy is offline: " + own.offline};
+      return {"its copy is offline: " + own.offline + ". Mend that, and restart the server"};
   }
   return {};
 }

@@ -36,6 +36,11 @@ def copy_order(step: int) -> bytes:
     return rb"\$NRG\.T\.C\." + ORDER + rb"\x%02x" % step
 
 
+HOLD, RELEASE, LOCATE, SERVE = desk_order(3), desk_order(6), desk_order(8), copy_order(2)
+OFFER = rb'\$NRG\.T\..*"subjects":\["s\.'  # of the stream S to the catalog, after SERVE
+COMPARISON = b"Troupe-Uncounted"  # for `RouteTrap.lost`
+
+
 def as_user(name: str) -> dict[str, str]:
     return {"user": name, "pass": name}
 
@@ -123,3 +128,15 @@ class TrappedMigration(MigrationCase):
         self.trap = RouteTrap()
         self.addCleanup(self.trap.close)
         self.trap.insert(self.go.nodes + self.cluster.nodes)
+
+    def copier(self) -> Node:
+        return wait_until(lambda: [one for one in self.cluster.running() if "is being copied" in one.server.log()], "the copier")[0]
+
+    def await_wait(self, run: "subprocess.Popen[str]", awaited: str) -> None:
+        """Until the run has ended, or shows that it waits for this. Its next step is a check of the copy's node."""
+        wait_until(lambda: run.poll() is not None or f"waiting for {awaited}" in str(self.cluster.nodes[0].server.json("/statusz")), "the wait", 60)
+
+    def output_of(self, run: "subprocess.Popen[str]", code: int) -> str:
+        text = run.communicate(timeout=120)[0]
+        self.assertEqual(run.returncode, code, text)
+        return text
