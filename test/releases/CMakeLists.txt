@@ -11,12 +11,13 @@ function(troupe_release_tests release)
     string(REPLACE "test_" "releases.${release}." name ${module})
     add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${path})
     set_tests_properties(${name} PROPERTIES ${common} FIXTURES_REQUIRED ${release} TIMEOUT 900 COST ${TROUPE_LONG_TEST})
+    troupe_after_go_server(${name} ${CMAKE_CURRENT_SOURCE_DIR}/${path})
   endforeach()
   # No publish may fail here, and a test that stalls the disk for seconds would force an election.
   set_tests_properties(releases.${release}.upgrade PROPERTIES RUN_SERIAL ON)
 endfunction()
 
 file(GLOB release_modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
-list(REMOVE_ITEM release_modules test_hanging_disk.py)
+list(REMOVE_ITEM release_modules test_hanging_disk.py test_migration.py)
 troupe_release_tests(0.1.0 ${release_modules})
-troupe_release_tests(0.2.0 test_upgrade.py test_mixed.py test_devices.py test_hanging_disk.py test_sources.py) # the other modules test what level 2 has changed
+troupe_release_tests(0.2.0 test_upgrade.py test_mixed.py test_devices.py test_hanging_disk.py test_sources.py test_migration.py) # the other modules test what level 2 has changed

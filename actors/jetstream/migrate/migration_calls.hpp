@@ -53,7 +53,7 @@ enum class desk_step : std::uint8_t {
   check = 5,   // the hold is unbroken
   release = 6, // to this cluster's streams
   end = 7,     // to whoever takes it
-  locate = 8,  // refuse unless the streams can start here; a node of 0.2.0 never refuses its move
+  locate = 8,  // refuse unless the streams can start here; only to nodes that speak level 3
 };
 
 struct desk_order {

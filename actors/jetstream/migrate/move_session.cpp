@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "actors/jetstream/meta/meta_catalog.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/client/api_response.hpp"
@@ -22,6 +24,12 @@ error refusal_of(const cluster_member& node, const std::string& why) {
 
 error silent_member_error(const cluster_member& node) {
   return refusal_of(node, "it does not answer: it is down, or lacks `migrate: true`");
+}
+
+/// Returns whether the node knows the step `locate`. An earlier release takes it for `renew`.
+bool can_locate(const cluster_member& node) {
+  constexpr level_number locate_since = 3;
+  return node.level >= locate_since;
 }
 
 } // namespace
@@ -134,22 +142,30 @@ result<void> move_session::release(const std::vector<moving_stream>& streams,
 }
 
 result<std::vector<cluster_member>> move_session::holders_of(const moving_stream& stream) {
-  const auto answers = ask(nodes_, desk_step::locate, {stream}, desk_patience);
-  std::vector<cluster_member> out;
-  for (std::size_t n = 0; n < nodes_.size(); ++n) {
-    if (!answers[n]) return silent_member_error(nodes_[n]);
-    if (answers[n]->refusal.empty()) out.push_back(nodes_[n]);
+  std::vector<cluster_member> asked, unasked, out;
+  for (const cluster_member& node : nodes_)
+    (can_locate(node) ? asked : unasked).push_back(node);
+  const auto answers = ask(asked, desk_step::locate, {stream}, desk_patience);
+  for (std::size_t n = 0; n < asked.size(); ++n) {
+    if (!answers[n]) return silent_member_error(asked[n]);
+    if (answers[n]->refusal.empty()) out.push_back(asked[n]);
   }
-  return out;
+  return out.empty() ? unasked : out;
 }
 
-result<void> move_session::check_holders(const std::vector<cluster_member>& holders,
+result<void> move_session::check_holders(std::vector<cluster_member> holders,
                                          const moving_stream& stream) {
-  const auto answers = ask(holders, desk_step::locate, {stream}, probe_patience);
+  if (const auto listed = run_.node.shared().tools->cluster->board->find(name_, stream.name))
+    std::erase_if(holders, [&](const auto& one) { return !has_node(listed->peers, one.id); });
+  // The answer to `renew` shows only that the node has a route.
+  const bool is_located = std::ranges::all_of(holders, can_locate);
+  const auto answers =
+      ask(holders, is_located ? desk_step::locate : desk_step::renew, {stream}, probe_patience);
   for (std::size_t n = 0; n < holders.size(); ++n) {
     if (!answers[n] && answers[n].error().code != errc::io_failed)
-      return refusal_of(holders[n], "it had the copy, and has left the cluster. Start it");
-    if (answers[n] && !answers[n]->refusal.empty())
+      return refusal_of(holders[n], std::string(is_located ? "it had" : "it may have")
+                                        + " the copy, and has left the cluster. Start it");
+    if (is_located && answers[n] && !answers[n]->refusal.empty())
       return refusal_of(holders[n], answers[n]->refusal);
   }
   return {};
