@@ -65,6 +65,21 @@ TEST_CASE("cluster report: a stream elsewhere counts once, while it is listed", 
   CHECK(sums().empty());
 }
 
+TEST_CASE("cluster report: a node holds the bytes of each of its replicas", "[jetstream]") {
+  stream_directory all(reporting_node);
+  all.put(listed(7, "S", {reporting_node, near_peer}));
+  all.put(listed(8, "T", {near_peer}));
+  all.on_figures(near_peer, served_bytes(7, 100));
+  all.on_figures(near_peer, served_bytes(8, 30));
+  all.on_figures(near_peer, served_bytes(7, 60));
+  CHECK(all.bytes_on(near_peer, storage_type::file) == 90);
+  CHECK(all.bytes_on(near_peer, storage_type::memory) == 0);
+  all.put(listed(8, "T", {far_peer}));
+  all.erase({"A", "S"});
+  CHECK(all.bytes_on(near_peer, storage_type::file) == 0);
+  CHECK(all.bytes_on(far_peer, storage_type::file) == 30);
+}
+
 TEST_CASE("cluster report: figures of unknown streams are bounded", "[jetstream]") {
   stream_directory all(reporting_node);
   for (std::uint64_t id = 0; id <= stream_directory::most_unlisted; ++id)

@@ -58,7 +58,11 @@ void stream_directory::on_figures(raft::node_id from, const stream_figures& figu
 
 void stream_directory::replace_bytes(const listed_stream& stream, std::uint64_t before,
                                      std::uint64_t now) {
-  if (before == now || std::ranges::count(stream.peers, self_) > 0) return;
+  if (before == now) return;
+  for (const raft::node_id peer : stream.peers)
+    if ((by_node_[{peer, stream.storage}] += now - before) == 0)
+      by_node_.erase({peer, stream.storage});
+  if (std::ranges::count(stream.peers, self_) > 0) return;
   const auto at = elsewhere_.try_emplace({stream.account, stream.storage}).first;
   std::uint64_t& sum = at->second[stream.replicas];
   sum += now - before;
@@ -84,6 +88,11 @@ const bytes_by_tier& stream_directory::elsewhere(const std::string& account,
   static const bytes_by_tier none;
   const auto at = elsewhere_.find({account, kind});
   return at == elsewhere_.end() ? none : at->second;
+}
+
+std::uint64_t stream_directory::bytes_on(raft::node_id node, storage_type kind) const {
+  const auto at = by_node_.find({node, kind});
+  return at == by_node_.end() ? 0 : at->second;
 }
 
 std::vector<stream_alternate> stream_directory::alternates(const std::string& account,

@@ -72,6 +72,8 @@ public:
   std::vector<entry> entries() const;
   /// Of the account's streams without a replica on this node.
   const bytes_by_tier& elsewhere(const std::string& account, storage_type kind) const;
+  /// Returns the bytes of all streams with a replica on `node`, as their leaders report them.
+  std::uint64_t bytes_on(raft::node_id node, storage_type kind) const;
   /// The stream and its mirrors, those in the cluster `nearest` first, then those in its own.
   /// Empty if it has no mirror.
   std::vector<stream_alternate> alternates(const std::string& account, const std::string& stream,
@@ -89,6 +91,7 @@ private:
   std::map<std::uint64_t, entry> unlisted_;
   std::set<std::array<std::string, 3>> mirrors_; // account, origin, mirror
   std::map<std::pair<std::string, storage_type>, bytes_by_tier> elsewhere_;
+  std::map<std::pair<raft::node_id, storage_type>, std::uint64_t> by_node_;
 };
 
 } // namespace troupe::jetstream
