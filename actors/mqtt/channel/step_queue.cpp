@@ -157,10 +157,12 @@ void step_queue::write(size_t place) {
   };
   message.open_writes = 0;
   if (!message.retained_headers.empty()) {
-    std::string headers = message.retained_headers;
-    if (message.is_will) headers = with_will_condition(headers, member_.own_will_condition());
+    std::string changed;
+    std::string_view headers = message.retained_headers;
+    if (message.is_will)
+      headers = changed = with_will_condition(headers, member_.own_will_condition());
     if (!channel_.port().terms().carries(headers, message.body))
-      headers = without_will_lines(headers);
+      headers = changed = without_will_lines(headers);
     send(to_retained, retained_prefix, headers);
   }
   if (message.open_writes != 0 && channel_.lacks_store()) member_.note_retained_in_memory();
