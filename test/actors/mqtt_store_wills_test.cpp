@@ -88,6 +88,25 @@ TEST_CASE_METHOD(lost_server,
   CHECK(s.now_ms - condition->sent_ms <= will_outbox::repeat_ms);
 }
 
+TEST_CASE_METHOD(lost_server, "mqtt wills: no record has the condition below level 3", "[mqtt]") {
+  s.level = GENERATE(2U, 3U);
+  lose_device(true, 20);
+  const auto stores_condition = [this] {
+    bool is_found = false;
+    for (stream_seq seq{1}; seq <= s.stream->totals().last; seq = stream_seq{value(seq) + 1})
+      if (const auto record = s.stream->read(seq))
+        is_found |= record->body.find("Nmqtt-Will") != std::string_view::npos;
+    return is_found;
+  };
+  s.pass(32s);
+  REQUIRE(s.records(record_kind::will) == 0);
+  CHECK(stores_condition() == (s.level == 3));
+  s.pass(20s);
+  REQUIRE(s.records(record_kind::will) == 1);
+  CHECK(stores_condition() == (s.level == 3));
+  CHECK(will_condition_of(s.retained_headers).value_or(will_condition{}).due_ms == lost_ms);
+}
+
 TEST_CASE_METHOD(lost_server, "mqtt wills: one that is superseded is not routed", "[mqtt]") {
   lose_device(true);
   s.pass(32s);

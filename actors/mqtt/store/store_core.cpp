@@ -13,6 +13,7 @@ namespace {
 constexpr int64_t store_tick_ms = 1000;
 /// Twice what a channel may have unconfirmed.
 constexpr size_t most_refusals = size_t{512} * 1024;
+constexpr level_feature stored_will_conditions{3, "a new leader knows when a will became due"};
 
 } // namespace
 
@@ -210,6 +211,7 @@ store_step store_core::work(const store_turn& turn) {
   s_.log.set_time(turn.unix_ns);
   s_.max_payload = turn.max_payload;
   s_.has_later_records = turn.level >= mqtt_records.since;
+  s_.stores_conditions = turn.level >= stored_will_conditions.since;
   s_.share_bytes = turn.share_bytes;
   s_.room = turn.room;
   if (loader_) {

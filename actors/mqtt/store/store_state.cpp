@@ -4,6 +4,7 @@
 
 #include "protocol/client/go_quote.hpp"
 #include "protocol/mqtt/message_headers.hpp"
+#include "protocol/mqtt/will_condition.hpp"
 #include "storage/bytes.hpp"
 
 namespace troupe::mqtt {
@@ -276,7 +277,13 @@ void store_state::store_record(stored_session& session) {
   for (const auto& [key, filter] : session.filters)
     if (filter.record_at == stream_seq{})
       session.record.filters.push_back({filter.stored(), filter.first});
+  std::optional<stored_will>& will = session.record.will;
+  const bool omits_condition = will && !stores_conditions;
+  std::string headers;
+  if (omits_condition)
+    headers = std::exchange(will->headers, without_will_condition(will->headers));
   log.encode(session.record)(session.rights);
+  if (omits_condition) will->headers = std::move(headers);
   log.replace(session.record_at, record_kind::session);
   std::vector<session_filter>().swap(session.record.filters);
 }

@@ -161,6 +161,7 @@ public:
   uint64_t share_bytes = UINT64_MAX; // of a session
   std::optional<store_room> room;    // see `store_turn`
   bool has_later_records = false;    // all replicas can read them
+  bool stores_conditions = false;    // of wills: each leader removes them before it publishes
   reader_number last_number = 0;
   uint64_t online = 0, filters = 0, withheld = 0;
   uint64_t changes = 0; // that a repeated operation would make again

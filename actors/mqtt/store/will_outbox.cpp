@@ -51,7 +51,8 @@ void will_outbox::enter(open_will one) {
 }
 
 void will_outbox::write(open_will& one) {
-  const std::string headers = with_will_condition(one.headers, one.condition);
+  const std::string headers =
+      s_.stores_conditions ? with_will_condition(one.headers, one.condition) : one.headers;
   s_.log.encode(message_record{.session = one.origin, .message = {one.subject, headers, one.body}})(
       one.client_id, one.progress);
   s_.log.replace(one.record_at, record_kind::will);
