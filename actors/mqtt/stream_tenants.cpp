@@ -4,14 +4,18 @@
 #include <charconv>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "actors/jetstream/commit/commit_log.hpp"
+#include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/jetstream/stream/stream_bus.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/mqtt/channel/api_calls.hpp"
 #include "actors/mqtt/retained/retained_core.hpp"
 #include "actors/mqtt/store/store_core.hpp"
+#include "actors/mqtt/store/store_limits.hpp"
+#include "actors/raft/raft_network.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "actors/reactor/processors.hpp"
 #include "actors/session/client_hub.hpp"
@@ -24,6 +28,7 @@ namespace {
 using jetstream::request_step;
 
 constexpr std::string_view will_token = "will.";
+constexpr int64_t board_interval_ns = 100 * jetstream::millisecond_ns;
 
 int64_t wall_ns_of(int64_t unix_ms) {
   constexpr int64_t latest_ms = jetstream::never / jetstream::millisecond_ns;
@@ -31,51 +36,46 @@ int64_t wall_ns_of(int64_t unix_ms) {
                               : std::max<int64_t>(unix_ms, 0) * jetstream::millisecond_ns;
 }
 
-uint64_t share_of_session(const config::mqtt_options& options,
-                          const jetstream::stream_core& stream) {
-  if (options.max_session_bytes != 0)
-    return options.max_session_bytes < 0 ? UINT64_MAX
-                                         : static_cast<uint64_t>(options.max_session_bytes);
-  int64_t room = int64_t{4} << 30;
-  for (const int64_t limit : {stream.config().max_bytes, stream.usage().account().limit.load(),
-                              stream.usage().server().limit.load()})
-    if (limit > 0) room = std::min(room, limit);
-  return static_cast<uint64_t>(room / 4);
+store_limits::meter reading_of(const jetstream::storage_meter& meter) {
+  return {meter.limit, meter.used + meter.others};
 }
 
-/// `memory_bytes`: of the process.
-store_room room_of_store(const jetstream::stream_core& stream, int64_t max_payload,
-                         uint64_t memory_bytes) {
-  // A new leader needs about 256 bytes for each record while it loads, and gets half the memory.
-  constexpr uint64_t memory_per_record = 512;
+store_limits own_limits_of(const jetstream::stream_core& stream) {
   const storage::store_state own = stream.store().totals();
-  const auto own_bytes = static_cast<int64_t>(own.bytes);
-  store_room room(max_payload);
-  const auto add_count = [&](std::string_view name, uint64_t records) {
-    if (records == 0 || own.messages == 0) return;
-    const double size = static_cast<double>(own.bytes) / static_cast<double>(own.messages)
-                        * static_cast<double>(records);
-    const auto bytes = static_cast<int64_t>(std::min(size, 0x1p60));
-    room.add_limit(name, bytes, bytes - own_bytes);
-  };
-  const auto add_meter = [&](std::string_view name, const jetstream::storage_meter& meter) {
-    if (const int64_t limit = meter.limit; limit >= 0)
-      room.add_limit(name, limit, limit - meter.used - meter.others);
-  };
-  if (const int64_t limit = stream.config().max_bytes; limit > 0)
-    room.add_limit("the stream's max_bytes", limit, limit - own_bytes);
-  add_count("the stream's max_msgs", jetstream::limit_of(stream.config().max_msgs));
-  add_count("the server's memory", memory_bytes / memory_per_record);
   const jetstream::storage_meter& server = stream.usage().server();
-  add_meter("the account's limit", stream.usage().account());
-  add_meter("the server's limit", server);
-  if (server.volume)
-    room.add_limit("the disk", server.used + server.volume->room(), server.volume->room());
-  // The size of a full disk or of a follower's limit is unknown here.
-  if (stream.is_disk_full())
-    room.add_limit("a full disk or replica",
-                   std::min(room.size(), std::max(8 * own_bytes, int64_t{256} << 20)), 0);
-  return room;
+  return {.bytes = static_cast<int64_t>(own.bytes),
+          .records = static_cast<int64_t>(own.messages),
+          .max_bytes = stream.config().max_bytes,
+          .max_msgs = stream.config().max_msgs,
+          .account = reading_of(stream.usage().account()),
+          .server = reading_of(server),
+          .volume_room = server.volume ? std::optional(server.volume->room()) : std::nullopt,
+          .is_disk_full = stream.is_disk_full()};
+}
+
+/// Returns the followers that are up: no session is ended for a server that may never return.
+std::vector<store_limits::follower> followers_of(const jetstream::tenant_parts& stream) {
+  constexpr uint64_t max_reported_bytes = uint64_t{1} << 55; // a peer's figures overflow no sum
+  std::vector<store_limits::follower> found;
+  const auto& cluster = stream.setup.tools->cluster;
+  if (!cluster) return found;
+  const raft::raft_port& port = cluster->network->port(stream.bus.reactor());
+  cluster->board->with_directory([&](const jetstream::stream_directory& all) {
+    const auto listed =
+        all.find({std::string(stream.bus.account_name()), stream.core.config().name});
+    if (!listed) return;
+    const bool is_in_memory = listed->storage == storage_type::memory;
+    for (const raft::node_id node : listed->peers) {
+      const raft::peer_state* peer = node != cluster->self ? port.peer(node) : nullptr;
+      if (peer == nullptr || !peer->is_up) continue;
+      const uint64_t others =
+          all.bytes_on(node, listed->storage) - all.figures_of(listed->id).bytes;
+      found.push_back({is_in_memory ? peer->facts.memory_room : peer->facts.disk_room,
+                       static_cast<int64_t>(std::min(others, max_reported_bytes)),
+                       is_in_memory ? peer->facts.is_memory_full : peer->facts.is_disk_full});
+    }
+  });
+  return found;
 }
 
 /// The stream as a core sees it.
@@ -113,8 +113,7 @@ public:
             s.commits.takes_deliveries(),
             is_reading,
             s.core.clock().is_trusted(),
-            s.setup.tools->cluster ? s.setup.tools->cluster->level.get() : own_release().level,
-            share_of_session(options().mqtt, s.core)};
+            s.setup.tools->cluster ? s.setup.tools->cluster->level.get() : own_release().level};
   }
   request_step end_turn(const store_step& step) const {
     s.commits.touch_readers(s.turns.home().now());
@@ -176,8 +175,7 @@ public:
   request_step work(int64_t now, bool is_reading) override {
     if (is_closed_) return {};
     store_turn turn = port_.begin_turn(now, is_reading);
-    if (port_.options().mqtt.max_session_bytes == 0)
-      turn.room = room_of_store(port_.s.core, turn.max_payload, memory_bytes_);
+    bound_sessions(turn);
     const store_step step = core_.work(turn);
     if (core_.take_changed()) port_.s.core.note_removals();
     show(now);
@@ -198,6 +196,21 @@ public:
   }
 
 private:
+  void bound_sessions(store_turn& turn) {
+    const int64_t share = port_.options().mqtt.max_session_bytes, now = turn.unix_ns;
+    if (share > 0) turn.share_bytes = static_cast<uint64_t>(share);
+    if (share != 0) return;
+    // All streams of the node share the directory's lock.
+    if (now < followers_at_ || now >= followers_at_ + board_interval_ns) {
+      followers_ = followers_of(port_.s);
+      followers_at_ = now;
+    }
+    store_limits limits = own_limits_of(port_.s.core);
+    limits.memory_bytes = static_cast<int64_t>(memory_bytes_);
+    limits.followers = followers_;
+    turn.share_bytes = limits.default_share();
+    turn.room = limits.room(turn.max_payload);
+  }
   void on_pub_ack(const routing::message& m) {
     const api_response ack(reader_, body_of(m));
     if (ack.is_transient() || (ack.is_ok() && ack["domain"].text() != port_.s.setup.facts.domain))
@@ -213,9 +226,8 @@ private:
   }
   /// At most ten times a second, and once more after the last turn.
   void show(int64_t now) {
-    constexpr int64_t pause = 100 * jetstream::millisecond_ns;
-    if (now >= shown_at_ && now < shown_at_ + pause) {
-      show_at_ = shown_at_ + pause;
+    if (now >= shown_at_ && now < shown_at_ + board_interval_ns) {
+      show_at_ = shown_at_ + board_interval_ns;
       return;
     }
     shown_at_ = now;
@@ -235,7 +247,8 @@ private:
   store_core core_;
   jetstream::bus_subscriptions channels_, copies_;
   json_reader reader_;
-  int64_t shown_at_ = 0, show_at_ = jetstream::never;
+  std::vector<store_limits::follower> followers_;
+  int64_t followers_at_ = 0, shown_at_ = 0, show_at_ = jetstream::never;
   bool is_closed_ = false;
 };
 

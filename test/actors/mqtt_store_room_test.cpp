@@ -1,6 +1,8 @@
 // The default bound of sessions: the room that the store has left.
 #include <algorithm>
+#include <array>
 
+#include "actors/mqtt/store/store_limits.hpp"
 #include "test/actors/fixtures/mqtt_store.hpp"
 #include "test/catch.hpp"
 
@@ -145,6 +147,47 @@ TEST_CASE("mqtt room: the tightest limit counts, and a large disk keeps little f
   room.add_limit("account", 8 * mib, mib - 1); // the largest message would not fit
   CHECK(room.is_short());
   CHECK(room.name() == "account");
+}
+
+TEST_CASE("mqtt room: memory allows one record for each 512 bytes", "[mqtt]") {
+  const auto room_with = [](int64_t records) {
+    return store_limits{.bytes = 100 * records, .records = records, .memory_bytes = 512 * 1600}
+        .room(1000);
+  };
+  CHECK_FALSE(room_with(0).is_short());
+  CHECK_FALSE(room_with(1500).is_short());
+  CHECK(room_with(1501).is_short());
+  CHECK(room_with(1501).name() == "the server's memory");
+}
+
+TEST_CASE("mqtt room: a disk is short before it is full", "[mqtt]") {
+  store_limits limits{.bytes = 1000, .server = {.used = 150'000}, .volume_room = 10'000};
+  CHECK_FALSE(limits.room(1000).is_short());
+  limits.volume_room = 9000;
+  CHECK(limits.room(1000).is_short());
+  CHECK(limits.room(1000).name() == "the disk");
+}
+
+TEST_CASE("mqtt room: a full disk of any replica ends no small session", "[mqtt]") {
+  constexpr int64_t mib = 1 << 20;
+  const bool is_own = GENERATE(false, true);
+  const std::array followers{store_limits::follower{}, store_limits::follower{.is_full = !is_own}};
+  store_limits limits{.bytes = 10 * mib, .is_disk_full = is_own, .followers = followers};
+  CHECK(limits.room(mib).is_short());
+  CHECK(limits.room(mib).name() == "a full disk or replica");
+  CHECK(limits.room(mib).min_large_bytes() == 8 * mib);
+  limits.bytes = 400 * mib;
+  CHECK(limits.room(mib).min_large_bytes() == 100 * mib);
+}
+
+TEST_CASE("mqtt room: the follower with the least room counts", "[mqtt]") {
+  const std::array followers{store_limits::follower{200'000, 0},
+                             store_limits::follower{320'000, 250'000}};
+  store_limits limits{.bytes = 50'000, .server = {1'000'000, 50'000}, .followers = followers};
+  CHECK_FALSE(limits.room(1000).is_short());
+  ++limits.bytes;
+  CHECK(limits.room(1000).is_short());
+  CHECK(limits.room(1000).name() == "a follower's limit");
 }
 
 } // namespace troupe::mqtt::room_test

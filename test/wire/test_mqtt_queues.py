@@ -1,12 +1,21 @@
 """A session's share of the store, the order of a client's packets, and changes to a queue."""
 
+import re
+
 from harness import wait_until
 from harness.mqtt import (NO_RETAINED, SUBACK, SUBSCRIBE, UNSUBACK, UNSUBSCRIBE, Message,
                           connect_packet, data, packet, publish_packet, varint)
-from harness.mqtt_cluster import OnOneNode, OnThreeNodes, brief, numbers, payloads
+from harness.mqtt_cluster import MqttClusterCase, OnOneNode, OnThreeNodes, block, brief, numbers, payloads, troupe_only
 from harness.mqtt_store import STORE, RetainedCase, troubles, user
 
 SHARE, KILOBYTE = "max_session_bytes: 100000", b"x" * 1000
+
+
+def size_at_end(server, limit_name):
+    """Waits until a shortage under that limit ends a session, and returns its bytes."""
+    words = f"short of room under {limit_name},"
+    server.wait_log(words)
+    return int(re.search(words + r".* with (\d+) bytes", server.log())[1])
 
 
 class Queues:
@@ -115,7 +124,8 @@ class DefaultShare(RetainedCase):
     def ends_below(self, limit, name):
         self.absent("laptop", "t")
         self.tell("t", *[b"x" * (limit // 50)] * 60)
-        self.server.wait_log(f"short of room under {name},")
+        # The reserve for max_payload is a quarter of so small a limit.
+        self.assertAlmostEqual(size_at_end(self.server, name) / limit, 0.75, delta=0.05)
         self.session("laptop")
 
     def test_of_the_server(self):
@@ -131,6 +141,31 @@ class DefaultShare(RetainedCase):
         self.session("first")
         self.assertNotIn("error", self.edit(STORE, max_bytes=1_000_000))
         self.ends_below(1_000_000, "the stream's max_bytes")
+
+
+@troupe_only
+class SmallFollower(MqttClusterCase):
+    def test_a_session_ends_before_it_fills_the_follower(self):
+        *_, small = self.plan(f"jetstream {{ max_file_store: {size} }}\nserver_tags: [t{size}]\n{block()}"
+                              for size in ("64MB", "64MB", "8MB"))
+        self.cluster.start()
+        neighbour, piece = self.at(small), "x" * 100_000
+        self.stream("S", 1, placement={"tags": ["t8MB"]})
+        for _ in range(20):
+            neighbour.store("s.a", piece)
+        self.with_store()
+        keeper = self.others(small)[0]
+        self.lead(keeper, STORE)
+        wait_until(lambda: any(one["name"] == "S" and one.get("messages") == 20 for one in keeper.server.json("/streamz")["streams"]),
+                   "the size of S")
+        self.absent(keeper, "laptop", "t")
+        device = self.connected(keeper)
+        for _ in range(8):
+            device.pour("t", [piece] * 10, 1, window=2)
+            self.assertNotIn("error", neighbour.insist("s.a"))
+        room = (8 << 20) - 20 * len(piece) - (1 << 20)  # less the reserve for max_payload
+        self.assertAlmostEqual(size_at_end(keeper.server, "a follower's limit"), room, delta=3 * len(piece))
+        self.persistent(keeper, "laptop", False)
 
 
 class Packets(RetainedCase):
