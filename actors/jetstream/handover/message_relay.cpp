@@ -223,6 +223,7 @@ void message_relay::pass_on(raft::node_id successor) {
     core_.remove_stamps([&](const relayed_message& m) {
       return moves && !m.subject.starts_with(probe_prefix) && s_.service.inlet().take_over(m.stamp);
     });
+  if (moves) s_.service.inlet().confirm_taken_over();
   if (!core_.is_catching()) unsubscribe();
   if (!core_.is_catching() && moves) s_.service.inlet().announce_move();
   if (!core_.is_passing()) return give_up(); // it was deposed before it could serve them

@@ -242,6 +242,11 @@ bool publish_inlet::take_over(const publish_stamp& stamp) {
   return true;
 }
 
+void publish_inlet::confirm_taken_over() {
+  for (const std::uint64_t sender : table_->take_changed())
+    send(sender, table_->release(sender, table_->seal(sender), {}));
+}
+
 void publish_inlet::announce_move() {
   announce_group_end(bus_.shard(), group_, filters_, true);
   if (has_feeds_) feeds_.end(group_, filters_);

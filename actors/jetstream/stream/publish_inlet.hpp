@@ -80,6 +80,9 @@ public:
 
   /// Counts a message as taken that is not stored here. False: it is not its sender's next one.
   bool take_over(const publish_stamp& stamp);
+  /// Sends the receipts for the messages that a relay has taken over, so that their senders neither
+  /// repeat them nor give them up if the move is disturbed.
+  void confirm_taken_over();
   /// After a clean handover to a replica that the senders cannot reach, once the relay has
   /// unsubscribed.
   void announce_move();
