@@ -74,11 +74,14 @@ inline constexpr level_feature confined_assets{
     is_confined_consumer};
 inline constexpr level_feature held_imports{
     3, "publishes through a stream import wait for the next leader"};
+inline constexpr level_feature stored_will_conditions{
+    3, "a new leader knows when an MQTT will became due"};
 inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,      copied_ids,
-    kept_consumers,    spreading_leaders, interleaved_pieces,   resumed_pulls,     pinned_options,
-    held_publishes,    private_transfers, migrated_jobs,        addressed_redrive, lazy_syncs,
-    mqtt_records,      owned_consumers,   confined_assets,      held_imports};
+    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,
+    copied_ids,        kept_consumers,    spreading_leaders,    interleaved_pieces,
+    resumed_pulls,     pinned_options,    held_publishes,       private_transfers,
+    migrated_jobs,     addressed_redrive, lazy_syncs,           mqtt_records,
+    owned_consumers,   confined_assets,   held_imports,         stored_will_conditions};
 inline constexpr release_info built_release{own_version, 3, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

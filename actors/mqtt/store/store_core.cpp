@@ -13,7 +13,6 @@ namespace {
 constexpr int64_t store_tick_ms = 1000;
 /// Twice what a channel may have unconfirmed.
 constexpr size_t most_refusals = size_t{512} * 1024;
-constexpr level_feature stored_will_conditions{3, "a new leader knows when a will became due"};
 
 } // namespace
 
