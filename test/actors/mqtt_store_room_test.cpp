@@ -168,11 +168,9 @@ TEST_CASE("mqtt room: a disk is short before it is full", "[mqtt]") {
   CHECK(limits.room(1000).name() == "the disk");
 }
 
-TEST_CASE("mqtt room: a full disk of any replica ends no small session", "[mqtt]") {
+TEST_CASE("mqtt room: a full disk ends no small session", "[mqtt]") {
   constexpr int64_t mib = 1 << 20;
-  const bool is_own = GENERATE(false, true);
-  const std::array followers{store_limits::follower{}, store_limits::follower{.is_full = !is_own}};
-  store_limits limits{.bytes = 10 * mib, .is_disk_full = is_own, .followers = followers};
+  store_limits limits{.bytes = 10 * mib, .is_disk_full = true};
   CHECK(limits.room(mib).is_short());
   CHECK(limits.room(mib).name() == "a full disk or replica");
   CHECK(limits.room(mib).min_large_bytes() == 8 * mib);
@@ -188,6 +186,31 @@ TEST_CASE("mqtt room: the follower with the least room counts", "[mqtt]") {
   ++limits.bytes;
   CHECK(limits.room(1000).is_short());
   CHECK(limits.room(1000).name() == "a follower's limit");
+}
+
+TEST_CASE("mqtt room: a follower's full disk ends only a session that is large there", "[mqtt]") {
+  constexpr int64_t mib = 1 << 20;
+  const auto [limit, large] = GENERATE(table<int64_t, int64_t>({{3200, 100}, {-1, 1024}}));
+  const std::array followers{store_limits::follower{.limit = limit * mib, .is_full = true}};
+  store_limits limits{.bytes = large * mib - 1, .followers = followers};
+  CHECK_FALSE(limits.room(mib).is_short());
+  ++limits.bytes;
+  CHECK(limits.room(mib).is_short());
+  CHECK(limits.room(mib).min_large_bytes() == large * mib);
+}
+
+TEST_CASE("mqtt room: no session ends for a follower that it leaves without room", "[mqtt]") {
+  const int64_t limit = GENERATE(0, 320'000);
+  const std::array followers{store_limits::follower{limit, limit, true}};
+  CHECK_FALSE(store_limits{.bytes = 50'000, .followers = followers}.room(1000).is_short());
+}
+
+TEST_CASE("mqtt room: a large follower's shortage hides none of the store's own", "[mqtt]") {
+  const std::array followers{store_limits::follower{3'200'000, 3'090'000}};
+  store_limits limits{.bytes = 50'000, .max_bytes = 100'000, .followers = followers};
+  CHECK(limits.room(1000).name() == "the stream's max_bytes");
+  limits.bytes = limits.max_bytes;
+  CHECK(limits.room(1000).name() == "the stream's max_bytes");
 }
 
 } // namespace troupe::mqtt::room_test

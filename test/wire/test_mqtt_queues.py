@@ -5,7 +5,7 @@ import re
 from harness import wait_until
 from harness.mqtt import (NO_RETAINED, SUBACK, SUBSCRIBE, UNSUBACK, UNSUBSCRIBE, Message,
                           connect_packet, data, packet, publish_packet, varint)
-from harness.mqtt_cluster import MqttClusterCase, OnOneNode, OnThreeNodes, block, brief, numbers, payloads, troupe_only
+from harness.mqtt_cluster import MqttClusterCase, OnOneNode, OnThreeNodes, await_session, block, brief, numbers, payloads, troupe_only
 from harness.mqtt_store import STORE, RetainedCase, troubles, user
 
 SHARE, KILOBYTE = "max_session_bytes: 100000", b"x" * 1000
@@ -166,6 +166,17 @@ class SmallFollower(MqttClusterCase):
         room = (8 << 20) - 20 * len(piece) - (1 << 20)  # less the reserve for max_payload
         self.assertAlmostEqual(size_at_end(keeper.server, "a follower's limit"), room, delta=3 * len(piece))
         self.persistent(keeper, "laptop", False)
+
+    def test_no_session_ends_for_a_follower_without_file_storage(self):
+        self.form("jetstream { max_file_store: 64MB }\n" + block())
+        keeper, follower, _ = self.with_store()
+        self.absent(keeper, "laptop", "t")
+        follower.stop()
+        follower.config = follower.config.replace("64MB", "0")
+        follower.start()
+        wait_until(lambda: not keeper.server.json("/statusz")["jetstream"]["cluster"]["servers_down"], "the follower")
+        self.connected(keeper).pour("t", [b"x" * 100_000] * 50, 1, window=2)
+        await_session(keeper.server, "laptop", queued=50)
 
 
 class Packets(RetainedCase):

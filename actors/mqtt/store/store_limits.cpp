@@ -3,6 +3,18 @@
 #include <algorithm>
 
 namespace troupe::mqtt {
+namespace {
+
+/// The store serves without this follower, so it counts only if the end of a session can help it.
+void add_follower(store_room& left, const store_limits::follower& one, int64_t store_bytes) {
+  const int64_t limit = one.limit < 0 ? INT64_MAX : one.limit;
+  if (one.other_bytes >= limit || store_bytes < store_room::min_large_bytes_under(limit)) return;
+  const int64_t free = limit - one.other_bytes - store_bytes;
+  if (one.is_full && free > 0) left.add_limit("a full follower", limit, 0);
+  else left.add_limit("a follower's limit", limit, free);
+}
+
+} // namespace
 
 uint64_t store_limits::default_share() const {
   int64_t size = int64_t{4} << 30;
@@ -30,10 +42,12 @@ store_room store_limits::room(int64_t max_payload) const {
   add_meter("the account's limit", account);
   add_meter("the server's limit", server);
   if (volume_room) left.add_limit("the disk", server.used + *volume_room, *volume_room);
-  for (const follower& one : followers)
-    add_meter("a follower's limit", {one.limit, one.other_bytes + bytes});
+  // A follower's larger limit would spare the sessions that cause a shortage here.
+  if (!left.is_short())
+    for (const follower& one : followers)
+      add_follower(left, one, bytes);
   // The size of a full disk is unknown here.
-  if (is_disk_full || std::ranges::any_of(followers, &follower::is_full))
+  if (is_disk_full)
     left.add_limit("a full disk or replica",
                    std::min(left.size(), std::max(8 * bytes, int64_t{256} << 20)), 0);
   return left;

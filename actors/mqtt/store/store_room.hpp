@@ -33,7 +33,10 @@ public:
   bool is_short() const { return free_ < reserve(); }
 
   /// Returns the size below which the end of a session would not relieve a shortage.
-  int64_t min_large_bytes() const { return std::min(size_ / 32, large_session_bytes); }
+  int64_t min_large_bytes() const { return min_large_bytes_under(size_); }
+  static int64_t min_large_bytes_under(int64_t size) {
+    return std::min(size / 32, large_session_bytes);
+  }
   /// Returns whether a shortage may end a session of this size, and one is in sight.
   bool is_large(int64_t bytes) const {
     return bytes > 0 && bytes >= min_large_bytes()
