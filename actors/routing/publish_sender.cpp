@@ -50,6 +50,12 @@ bool is_object_chunk(std::string_view subject) {
   return subject.starts_with("$O.") && subject.substr(subject.find('.', 3) + 1).starts_with("C.");
 }
 
+/// The probe subject also has a brief member of the end group, whose leaving tells no sender.
+bool has_members(const shard_core& core, std::string_view subject, std::string_view group) {
+  const queue_members all = core.members_of(subject, group);
+  return !all.local.empty() || !all.remote.empty();
+}
+
 /// A stream import refuses a request to a service, and could not tell that from a repeat.
 bool may_be_stamped(const message& m, std::string_view group) {
   return (m.trace == nullptr || !m.trace->only()) && !mqtt::is_channel_subject(m.subject)
@@ -99,7 +105,7 @@ void publish_sender::set_waiting(bool is_waiting) {
 publish_sender::stream::stream(publish_sender& owner, std::string_view name)
     : all(owner), group(name), probe_to(publish_probe_subject(name)),
       is_import(is_import_group(name)), stamped(name), core(*this, owner.id_, owner.admitted_ + 1),
-      takes_stamps(owner.shard_.core().has_interest(probe_to)),
+      takes_stamps(has_members(owner.shard_.core(), probe_to, name)),
       has_no_ack(owner.shard_.core().has_interest(no_ack_subject(probe_to))) {
   if (owner.interest_in(*this) == leader_interest::member) led_at = owner.now();
 }
@@ -251,7 +257,7 @@ void publish_sender::on_interest(std::string_view group) {
 
 void publish_sender::follow_interest(stream& one) {
   shard_.publish_at_turn_end();
-  const bool takes_stamps = shard_.core().has_interest(one.probe_to);
+  const bool takes_stamps = has_members(shard_.core(), one.probe_to, one.group);
   if (std::exchange(one.takes_stamps, takes_stamps) != takes_stamps) {
     one.stamps_ended_at = now();
     one.has_ended =

@@ -55,6 +55,18 @@ struct sixteen_reactors : troupe::test::still_reactors {
   troupe::test::taking_subscriber taker;
 };
 
+struct stamp_reader final : subscriber {
+  bool deliver(subscription&, const message& m) override {
+    if (m.subject == "a") is_stamped.push_back(shard->stamp().number != 0);
+    return true;
+  }
+  void expired(subscription&) override {}
+  client_id id() const override { return client_id{2}; }
+
+  const shard_actor* shard = nullptr;
+  std::vector<bool> is_stamped;
+};
+
 } // namespace
 
 TEST_CASE("shared interest: a reader sees each commit whole, and at once", "[routing][shared]") {
@@ -121,17 +133,7 @@ TEST_CASE("shared interest: no writer waits while a reader builds its result",
 
 TEST_CASE("shared interest: a publish is stamped as soon as it finds its stream",
           "[routing][shared]") {
-  struct stamp_reader final : subscriber {
-    bool deliver(subscription&, const message& m) override {
-      if (m.subject == "a") is_stamped.push_back(shard->stamp().number != 0);
-      return true;
-    }
-    void expired(subscription&) override {}
-    client_id id() const override { return client_id{2}; }
-
-    const shard_actor* shard = nullptr;
-    std::vector<bool> is_stamped;
-  } leader;
+  stamp_reader leader;
   sixteen_reactors n;
   n.use_all();
   leader.shard = &n.shard(3);
@@ -150,6 +152,30 @@ TEST_CASE("shared interest: a publish is stamped as soon as it finds its stream"
   n.publish(5, "a"); // before the message about that change
   n.turn_all();
   CHECK(leader.is_stamped == expected);
+}
+
+TEST_CASE("shared interest: stamps end with the probe subject, also beside an end group",
+          "[routing][shared]") {
+  stamp_reader leader;
+  sixteen_reactors n;
+  n.use_all();
+  leader.shard = &n.shard(3);
+  const std::string group = publish_group(1), probe = publish_probe_subject(group);
+  const auto join = [&](std::string_view subject, std::string_view queue) {
+    subscription* made = nullptr;
+    n.on(3, [&] { made = n.shard(3).subscribe_private(&leader, subject, queue, "1"); });
+    n.turn_all();
+    return made;
+  };
+  join("a", group);
+  n.publish(5, "a");
+  for (subscription* one : {join(probe, group), join(probe, end_group_of(group))}) {
+    n.on(3, [&] { n.shard(3).unsubscribe(one); });
+    n.turn_all();
+  }
+  n.publish(5, "a");
+  n.turn_all();
+  CHECK(leader.is_stamped == std::vector<bool>{false, false});
 }
 
 TEST_CASE("gates: a request wakes no other reactor, unless a subscriber there may want it",
