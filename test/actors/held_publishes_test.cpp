@@ -231,6 +231,17 @@ TEST_CASE_METHOD(hold_bench, "held publishes: a subject that does not arrive blo
                  "denied unreachable"});
 }
 
+TEST_CASE_METHOD(hold_bench, "held publishes: a relay's receipt makes up for a lost one") {
+  for (const char* subject : {"a", "b"}) {
+    publish({subject});
+    take(std::exchange(sent, {}).at(0));
+    receipts = table->release_all(7);
+  }
+  sender_turn(0ms);
+  CHECK(answers.size() == 2);
+  CHECK(core.count() == 0);
+}
+
 TEST_CASE_METHOD(hold_bench, "held publishes: a failed write confirms nothing") {
   publish({"a", "b", "bad"});
   leader_turn(" failed");

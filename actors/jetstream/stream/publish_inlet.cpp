@@ -244,14 +244,14 @@ bool publish_inlet::take_over(const publish_stamp& stamp) {
 
 void publish_inlet::confirm_taken_over() {
   for (const std::uint64_t sender : table_->take_changed())
-    send(sender, table_->release(sender, table_->seal(sender), {}));
+    send(sender, table_->release_all(sender));
 }
 
 void publish_inlet::announce_move() {
   announce_group_end(bus_.shard(), group_, filters_, true);
   if (has_feeds_) feeds_.end(group_, filters_);
   for (const std::uint64_t sender : table_->senders()) {
-    std::vector<publish_receipt> last = table_->release(sender, table_->seal(sender), {});
+    std::vector<publish_receipt> last = table_->release_all(sender);
     last.back().has_moved = true;
     send(sender, std::move(last));
   }

@@ -153,6 +153,12 @@ std::vector<publish_receipt> sender_table::release(std::uint64_t sender, std::ui
   return state->receipts(from);
 }
 
+std::vector<publish_receipt> sender_table::release_all(std::uint64_t sender) {
+  sender_state& state = *find(sender);
+  state.released = seal(sender);
+  return state.receipts(state.floor);
+}
+
 std::vector<publish_receipt> sender_table::answer_probe(const publish_stamp& probe,
                                                         std::uint64_t leadership, nanos now) {
   sender_state unknown;
