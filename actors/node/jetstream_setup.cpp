@@ -103,6 +103,8 @@ raft::node_facts configured_facts(const node_context& node) {
   facts.cluster = cluster_of(node);
   facts.is_outpost = node.census()->uplink != uplink_state::none;
   facts.tags = policy->options->server_tags;
+  facts.memory_room = policy->options->js.max_memory;
+  facts.disk_room = policy->options->js.max_storage;
   return facts;
 }
 

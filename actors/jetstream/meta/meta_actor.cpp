@@ -150,7 +150,7 @@ meta_actor::behavior_type meta_actor::make_behavior() {
   return {
       [this](const start_meta& how) {
         dismissal_.emplace(context_, meta_, *calls_, *setup_.front, how.disable);
-        survey_at_ = {}; // the peers learn its limits
+        survey_at_ = home().now(); // the peers learn its limits
         work([&] { to_manager_ = how.to_manager; });
       },
       [this](const operator_order& order) { work([&] { obey(order); }); },
@@ -356,7 +356,7 @@ raft::node_facts meta_actor::own_facts() const {
   const stream_catalog& local = *setup_.local;
   own.domain = domain_;
   own.domain_level = domain_ != raft::domain_id{} ? context_.port.level() : first_level;
-  // Until the streams are open, the default limit lacks their size and is too low.
+  // Until the streams are open, the configured limits count: a default lacks the streams' size.
   if (to_manager_) {
     own.memory_room = local.usage->memory.limit;
     own.disk_room = local.usage->disk.limit;

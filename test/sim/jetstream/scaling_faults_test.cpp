@@ -38,8 +38,9 @@ public:
       for (int n = 0; n < 5; ++n)
         ok = ok && operator_.publish(stream_, "log.a", 3);
       const std::string info = ask("STREAM.INFO.log");
-      holder = std::stoul(info.substr(info.find_first_of("0123456789", info.find("\"leader\":"))));
-      return ok;
+      const size_t digit = info.find_first_of("0123456789", info.find("\"leader\":"));
+      if (digit != info.npos) holder = static_cast<size_t>(info[digit] - '0');
+      return ok && digit != info.npos;
     });
     await_settled(world, 20s, shape_);
   }
@@ -95,6 +96,7 @@ private:
   }
 
   void operate(const std::function<bool()>& call) {
+    if (!world.fault.empty()) return; // the last call may still wait
     operator_.connection.start([this, call] {
       if (!call()) world.fail("a request has failed");
     });
