@@ -8,6 +8,7 @@ from harness.consumers import LONG, MS, ConsumerCase, Reader, seqs
 from harness.jetstream import Asker, StreamCase, header
 from harness.peer import go_server
 from harness.server import is_troupe
+from harness.three_nodes import is_replicated
 
 
 class Push(ConsumerCase):
@@ -73,7 +74,9 @@ class SlowReader(ConsumerCase):
         if not is_troupe(server_binary()):
             self.skipTest("nats-server closes such a reader")
         self.stream(storage="memory")
-        for _ in range(200):
+        # A route takes 48 MiB, and its sockets more, until the reader's server asks for a pause.
+        stored = 500 if is_replicated() else 200
+        for _ in range(stored):
             self.a.publish("s.a", "x" * 200_000)
         r = self.reader("d", rcvbuf=65536)
         self.consumer(deliver_subject="d", ack_policy="none")
@@ -83,7 +86,7 @@ class SlowReader(ConsumerCase):
             self.fill("b")
             more += 1
         self.assertGreater(self.info()["num_pending"], 50 + more)
-        self.assertEqual(seqs(r.take(200 + more)), list(range(1, 201 + more)))
+        self.assertEqual(seqs(r.take(stored + more)), list(range(1, stored + more + 1)))
 
 
 class Retention(ConsumerCase):
