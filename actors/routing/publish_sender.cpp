@@ -50,7 +50,8 @@ bool is_object_chunk(std::string_view subject) {
   return subject.starts_with("$O.") && subject.substr(subject.find('.', 3) + 1).starts_with("C.");
 }
 
-/// The probe subject also has a brief member of the end group, whose leaving tells no sender.
+/// Returns whether this queue group subscribes to the subject. Other groups must not count: an end
+/// group joins the probe subject briefly, and no sender is notified when it leaves.
 bool has_members(const shard_core& core, std::string_view subject, std::string_view group) {
   const queue_members all = core.members_of(subject, group);
   return !all.local.empty() || !all.remote.empty();

@@ -63,8 +63,8 @@ public:
   /// `refusal`: not empty if the write has failed.
   std::vector<publish_receipt> release(std::uint64_t sender, std::uint64_t through,
                                        std::string_view refusal);
-  /// Seals and releases all that the sender has sent. The receipts begin at its floor, so they make
-  /// up for lost ones where nobody answers its probes.
+  /// Seals and releases the sender's finished messages. Returns receipts from the sender's floor
+  /// on, which replace lost ones: a relay answers no probes.
   std::vector<publish_receipt> release_all(std::uint64_t sender);
   /// All that is released from the probe's floor on; the last one has the status.
   std::vector<publish_receipt> answer_probe(const publish_stamp& probe, std::uint64_t leadership,

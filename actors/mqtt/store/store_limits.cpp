@@ -5,7 +5,8 @@
 namespace troupe::mqtt {
 namespace {
 
-/// The store serves without this follower, so it counts only if the end of a session can help it.
+/// Adds a follower's limit to `left`. Skips a follower that the end of a session cannot relieve,
+/// since the store also serves without it.
 void add_follower(store_room& left, const store_limits::follower& one, int64_t store_bytes) {
   const int64_t limit = one.limit < 0 ? INT64_MAX : one.limit;
   if (one.other_bytes >= limit || store_bytes < store_room::min_large_bytes_under(limit)) return;

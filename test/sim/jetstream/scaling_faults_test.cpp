@@ -156,7 +156,7 @@ TEST_CASE("simulated JetStream: a disk that hangs in a scaling leaves no client 
   }
 }
 
-TEST_CASE("simulated JetStream: a scaling outlasts a failed sync in any of its steps",
+TEST_CASE("simulated JetStream: a scaling outlasts failed syncs and a power cut",
           "[jetstream][members]") {
   actor_fixture actors;
   for (const auto& [from, to] : {std::pair{1U, 3U}, {3U, 1U}}) {
