@@ -10,7 +10,7 @@ import unittest
 from harness import Server, pub, server_binary, wait_until
 from harness.audit_case import AUDITED, AuditCase, audit_lines, await_lines
 from harness.backup import restore, snapshot
-from harness.jetstream import Asker
+from harness.jetstream import Asker, header
 from harness.leaf_case import leaf_port
 from harness.letters import kill_jobs
 from harness.own_consumers import ANN, ephemeral
@@ -110,6 +110,20 @@ class OneServer(AuditCase):
         self.assertEqual([one["outcome"] for one in await_lines(s, 4, action="stream.restore", subjects=["s.>"])],
                          ["started", "failed", "started", "done"])
 
+    def test_a_stop_ends_an_open_restore(self):
+        s = Server("-sd", self.folder(), config=AUDITED)
+        self.addCleanup(s.kill)
+        a = Asker(self, s)
+        config = a.create("S", subjects=["s.>"])["config"]
+        a.api("STREAM.DELETE.S")
+        self.assertIn("deliver_subject", a.api("STREAM.RESTORE.S", {"config": config, "state": {}}))
+        self.assert_line(s, "started", action="stream.restore")
+        s.signal(signal.SIGINT)
+        self.assertEqual(s.wait_exit(), 0)
+        lines = audit_lines(s, name="admin", action="stream.restore", stream="S", subjects=["s.>"])
+        self.assertEqual([(one["outcome"], one.get("error"), one.get("error_code")) for one in lines],
+                         [("started", None, None), ("failed", "restore failed: JetStream is stopping", 10062)])
+
     def test_the_console(self):
         s = self.serve_s()
         admin = Caller(self, s)
@@ -129,6 +143,32 @@ class OneServer(AuditCase):
             console(s, "admin", {"redrive": {"stream": stream, "sequence": 2}})
             lines = await_lines(s, 2, action="console.redrive", stream=stream, first_seq=2, last_seq=2)
             self.assertEqual([(one["outcome"], one.get("sent")) for one in lines], [("started", None), end])
+
+    def test_a_redrive_that_sends_only_some_letters(self):
+        s = self.serve_s()
+        admin = Caller(self, s)
+        admin.create("DEAD", subjects=["dead.>"])
+        admin.consumer(metadata={"troupe.dead_letter": "dead.s"})
+        kill_jobs(admin, 2, step=2)
+        admin.publish("dead.s", "", header(Troupe_Dead_Stream="GONE", Troupe_Dead_Consumer="C", Troupe_Dead_Subject="gone.a"))
+        console(s, "admin", {"redrive": {"stream": "DEAD"}})
+        self.assertEqual(list(admin.bodies("DEAD")), [3])
+        lines = await_lines(s, 2, name="admin", action="console.redrive", object="DEAD", result="allowed")
+        self.assertEqual([(one["outcome"], one.get("error"), one.get("sent"), one.get("failed")) for one in lines],
+                         [("started", None, None, None), ("failed", "some letters were not sent", 2, 1)])
+
+    def test_refused_redrives_key_deletions_and_invalid_requests(self):
+        s = self.serve_s()
+        for action, target, request, details, reason in (
+                ("console.redrive", "S", {"redrive": {"stream": "S", "count": 3}}, {"stream": "S", "limit": 3}, 'needs manage on stream "S"'),
+                ("console.redrive.dry_run", "S", {"redrive": {"stream": "S", "dry_run": True}}, {"stream": "S"}, 'needs manage on stream "S"'),
+                ("console.key.delete", "$KV.b.k", {"delete_key": {"subject": "$KV.b.k", "revision": 2}}, {"stream": "KV_b", "revision": 2},
+                 'the role lacks write "$KV.b.k" on stream "KV_b"')):
+            self.assertEqual(console(s, "ann", request)["error"], {"code": 403, "description": reason})
+            line = self.assert_line(s, "refused", name="ann", action=action)
+            self.assertEqual((line["object"], line["details"], line["reason"]), (target, details, reason))
+        self.assertEqual(ask(s, "/ui/request", basic("ann", ANN["pass"]), {"subject": "s.a"}).status, 400)
+        self.assertEqual(self.assert_line(s, "refused", name="ann", action="console")["reason"], "the request is invalid")
 
     def test_no_subscriber_confirms_the_deletion_of_a_key(self):
         s = self.serve_s()
@@ -193,6 +233,16 @@ class ThreeNodes(AuditCase):
         await_lines(near.server, action="stream.purge", keep=1, outcome="unknown")
         leader.kill()
         self.assertEqual({one["outcome"] for one in audit_lines(near.server, action="stream.purge")}, {"unknown"})
+
+    def test_a_restore_on_another_node_has_no_known_end(self):
+        near, far, _ = self.plan(AUDITED + f"server_tags: [{tag}]" for tag in ("near", "far", "third"))
+        self.cluster.start()
+        config = {"name": "S", "subjects": ["s.>"], "storage": "file", "placement": {"tags": ["far"]}}
+        self.assertIn("deliver_subject", self.at(near).api("STREAM.RESTORE.S", {"config": config, "state": {}}))
+        far.server.wait_log("Starting restore for stream")
+        lines = await_lines(near.server, 2, name="admin", action="stream.restore", stream="S", subjects=["s.>"])
+        self.assertEqual([(one["outcome"], one.get("error")) for one in lines],
+                         [("started", None), ("unknown", "this server has not seen the end of the restore")])
 
     def test_a_server_without_jetstream(self):
         nodes = self.plan([AUDITED] * 3 + [AUDITED.removeprefix("jetstream: enabled")])

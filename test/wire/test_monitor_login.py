@@ -367,6 +367,24 @@ class Audit(LoginCase):
             audited(s, action="login", object="leaf:edge", result=result)
         audited(s, identity="leaf:edge", account="B", object="a.STREAM.DELETE.L")
 
+    def test_a_full_table_of_tickets_is_logged(self):
+        max_tickets, max_per_user = 1024, 16
+        users = [f"u{n}" for n in range(max_tickets // max_per_user)]
+        listed = ", ".join(f'{{user: {user}, password: "{PASSWORD}"}}' for user in (*users, "late"))
+        s = self.node("identity { monitoring { login: true }, audit { file: audit.log } }, authorization { users: [%s] }" % listed)
+
+        def log_in(user):
+            return ask(s, "/ui/ticket", None, {"user": user, "password": PASSWORD})
+
+        why = "Too many users are logged in to this server's dashboard"
+        self.assertEqual({log_in(user).status for user in users * max_per_user}, {200})
+        self.assertNotIn(why, s.log())
+        answer = log_in("late")
+        self.assertEqual(answer.status, 503)
+        self.assertIn(why, answer.text)
+        s.wait_log("[WRN] Monitoring: " + why)
+        self.assertEqual([(one["name"], one["reason"]) for one in audited(s, action="login", result="refused")], [("late", why)])
+
     def test_reopening_and_rotation(self):
         s = self.node(config() + "logfile_size_limit: 2000")
         path = pathlib.Path(s.dir, "audit.log")

@@ -8,7 +8,7 @@ from typing import Any
 
 from harness import hpub, pub, wait_until
 from harness.backup import restore, snapshot
-from harness.consumers import ConsumerCase, Reader
+from harness.consumers import LONG, ConsumerCase, Reader
 from harness.jetstream import Asker, header
 from harness.own_consumers import ANN, BOB, OWNER, ephemeral, readers
 from harness.replica_case import Caller, ReplicaCase
@@ -195,6 +195,18 @@ class OneNode(ConsumerCase):
         self.ann.c.send(pub(taken.reply, "+ACK"))
         wait_until(lambda: self.a.api("CONSUMER.INFO.S.MANY")["num_ack_pending"] == 0, "the ack")
         self.assertIn("403", self.reader(**BOB).pull("S.MANY").next().status)
+
+    def test_a_request_without_room_for_the_shortest_scope_is_refused(self) -> None:
+        self.node.stop()
+        self.config = "max_payload: 1024\n" + readers('"s.a"')  # further filters would add earlier owners to a create
+        self.boot()
+        scope = f"NATS/1.0\r\nTroupe-Scope: {'0' * 32} .users={'0' * 32}\r\nNats-Required-Api-Level: scope\r\n\r\n"
+        request = json.dumps({"stream_name": "S", "config": {"filter_subject": "s.a", "inactive_threshold": LONG}})
+        fitting = request.ljust(1024 - len(scope))
+        self.assertEqual(status(self.ann.api("CONSUMER.CREATE.S.FITS", fitting)), 200)
+        error = self.ann.api("CONSUMER.CREATE.S.OVER", fitting + " ")["error"]
+        self.assertEqual((error["code"], error["description"]), (403, "the request and the role's scope exceed max_payload"))
+        self.assertEqual(names(self.a), ["C", "FITS"])
 
     def test_a_recorded_store_keeps_its_user_and_its_implied_filter(self) -> None:
         """It has ann's C on s.a, and her NAMED that she has created without a filter under `s.>`."""
