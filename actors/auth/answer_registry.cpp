@@ -1,7 +1,5 @@
 #include "actors/auth/answer_registry.hpp"
 
-#include <sodium.h>
-
 #include <algorithm>
 #include <bit>
 #include <utility>
@@ -15,20 +13,21 @@ constexpr uint64_t hash_for_use(uint64_t hash, reply_use use) {
 
 } // namespace
 
-answer_registry::answer_registry() { randombytes_buf(hash_key_.data(), hash_key_.size()); }
-
 answer_registry::share_ptr answer_registry::open(reactor_index reactor, std::string_view account,
                                                  std::string_view identity) {
-  const share_ptr made = std::make_shared<share>();
+  share_ptr made = std::make_shared<share>();
   made->key_.append(std::to_string(account.size())).append(":").append(account).append(identity);
   made->reactor_ = reactor;
-  {
-    const std::lock_guard lock(loads_mutex_);
-    made->load_ = &loads_[std::string(account)];
-  }
   used_reactors_ |= uint64_t{1} << reactor;
-  const std::lock_guard lock(reactors_[reactor].mutex);
-  return reactors_[reactor].by_key.try_emplace(made->key_, made).first->second;
+  reactor_tables& here = reactors_[reactor];
+  const std::lock_guard lock(here.mutex);
+  if (const auto known = here.by_key.find(made->key_); known != here.by_key.end())
+    return known->second;
+  const std::lock_guard loads_lock(loads_mutex_);
+  made->load_ = loads_.try_emplace(std::string(account)).first;
+  here.by_key.emplace(made->key_, made);
+  ++made->load_->second.shares;
+  return made;
 }
 
 void answer_registry::add(share& to, reply_use use, std::string_view reply, nanos now) {
@@ -36,7 +35,7 @@ void answer_registry::add(share& to, reply_use use, std::string_view reply, nano
   const std::tuple<const share*, reply_use, nanos> entry{&to, use, now};
   if (here.last_reply != reply) {
     here.last_reply = reply;
-    here.last_hash = hash_of(reply);
+    here.last_hash = hash_of_(reply);
   } else if (here.last_entry == entry) {
     return;
   }
@@ -46,7 +45,7 @@ void answer_registry::add(share& to, reply_use use, std::string_view reply, nano
 }
 
 bool answer_registry::answer(share& from, reply_use use, std::string_view reply, nanos now) {
-  const uint64_t hash = hash_for_use(hash_of(reply), use);
+  const uint64_t hash = hash_for_use(hash_of_(reply), use);
   {
     const std::lock_guard lock(reactors_[from.reactor_].mutex);
     if (answer_in(from, use, hash, now)) return true;
@@ -75,11 +74,13 @@ bool answer_registry::has_overflowed(const share& of, nanos now) {
 bool answer_registry::sweep(reactor_index reactor, nanos now) {
   reactor_tables& here = reactors_[reactor];
   const std::lock_guard lock(here.mutex);
-  std::erase_if(here.by_key, [now](const auto& entry) {
+  std::erase_if(here.by_key, [this, now](const auto& entry) {
     share& one = *entry.second;
     one.table_.trim(now, limit_of(one));
     limit_of(one);
-    return one.table_.size() == 0 && entry.second.use_count() == 1;
+    if (one.table_.size() > 0 || entry.second.use_count() > 1) return false;
+    release_load(one);
+    return true;
   });
   return !here.by_key.empty();
 }
@@ -94,16 +95,19 @@ size_t answer_registry::bytes() {
   return sum;
 }
 
-uint64_t answer_registry::hash_of(std::string_view reply) const {
-  static_assert(sizeof hash_key_ == crypto_shorthash_KEYBYTES);
-  std::array<unsigned char, crypto_shorthash_BYTES> bytes{};
-  crypto_shorthash(bytes.data(), reinterpret_cast<const unsigned char*>(reply.data()), reply.size(),
-                   hash_key_.data());
-  return std::bit_cast<uint64_t>(bytes);
+size_t answer_registry::accounts() {
+  const std::lock_guard lock(loads_mutex_);
+  return loads_.size();
+}
+
+void answer_registry::release_load(const share& one) {
+  const std::lock_guard lock(loads_mutex_);
+  if (--one.load_->second.shares == 0) loads_.erase(one.load_);
 }
 
 size_t answer_registry::limit_of(share& one) {
-  std::atomic<size_t>& peers = one.has_answered_ ? one.load_->responders : one.load_->listeners;
+  account_load& load = one.load_->second;
+  std::atomic<size_t>& peers = one.has_answered_ ? load.responders : load.listeners;
   std::atomic<size_t>* const counts_in = one.table_.size() >= min_open ? &peers : nullptr;
   if (counts_in != one.counted_in_) {
     if (one.counted_in_ != nullptr) --*one.counted_in_;

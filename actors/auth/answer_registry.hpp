@@ -22,6 +22,7 @@
 #include <unordered_map>
 
 #include "actors/auth/answer_table.hpp"
+#include "protocol/auth/keyed_hash.hpp"
 #include "protocol/ids.hpp"
 
 namespace troupe {
@@ -30,7 +31,11 @@ namespace troupe {
 enum class reply_use : uint8_t { request_received, get_sent };
 
 class answer_registry {
-  struct account_load;
+  struct account_load {
+    std::atomic<size_t> listeners{0}, responders{0}; // tables with more than `min_open` entries
+    size_t shares = 0;                               // all tables; under `loads_mutex_`
+  };
+  using account_loads = std::map<std::string, account_load, std::less<>>;
 
 public:
   using nanos = std::chrono::nanoseconds;
@@ -44,14 +49,12 @@ public:
     answer_table table_;
     std::string key_;
     reactor_index reactor_ = 0;
-    account_load* load_ = nullptr;
+    account_loads::iterator load_;
     std::atomic<size_t>* counted_in_ = nullptr; // of `load_`, while the table is large
     uint32_t limit_ = 0, uses_of_limit_ = 0;
     bool has_answered_ = false;
   };
   using share_ptr = std::shared_ptr<share>;
-
-  answer_registry();
 
   share_ptr open(reactor_index reactor, std::string_view account, std::string_view identity);
   /// Notes a reply subject. Call it on the share's reactor.
@@ -64,12 +67,10 @@ public:
   bool sweep(reactor_index reactor, nanos now);
   /// Returns the bytes of all entries, for tests.
   size_t bytes();
+  /// Returns the number of accounts that have a table, for tests.
+  size_t accounts();
 
 private:
-  /// The numbers of an account's tables with more than `min_open` entries.
-  struct account_load {
-    std::atomic<size_t> listeners{0}, responders{0};
-  };
   struct alignas(64) reactor_tables {
     std::mutex mutex; // of the map and its shares
     std::unordered_map<std::string_view, share_ptr> by_key;
@@ -80,7 +81,8 @@ private:
     std::tuple<const share*, reply_use, nanos> last_entry{};
   };
 
-  uint64_t hash_of(std::string_view reply) const;
+  /// Takes an empty share out of its account's load, and frees that load after its last share.
+  void release_load(const share& one);
   /// Brings the account's load up to date, and returns the share's limit of open requests.
   static size_t limit_of(share& one);
   /// Returns that limit as it was at most 256 calls ago.
@@ -89,9 +91,9 @@ private:
   }
   static bool answer_in(share& one, reply_use use, uint64_t hash, nanos now);
 
-  std::array<unsigned char, 16> hash_key_{};
-  std::mutex loads_mutex_;
-  std::map<std::string, account_load, std::less<>> loads_;
+  const keyed_hash hash_of_ = keyed_hash::random();
+  std::mutex loads_mutex_; // taken after a reactor's mutex
+  account_loads loads_;
   std::array<reactor_tables, max_reactors> reactors_;
   std::atomic<uint64_t> used_reactors_{0}; // a bit for each
 };

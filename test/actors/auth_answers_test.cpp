@@ -108,4 +108,18 @@ TEST_CASE("answers: listeners share a budget, and leave a service its room", "[a
   }
 }
 
+TEST_CASE("answers: nothing remains of an account after its last table", "[answers]") {
+  answer_registry all;
+  auto first = all.open(0, "A", "user:s"), again = all.open(0, "A", "user:s");
+  auto elsewhere = all.open(1, "A", "user:s");
+  const auto tenant = all.open(0, "B", "user:s");
+  send_requests(all, *elsewhere, 0, 1);
+  first = again = elsewhere = nullptr;
+  CHECK(all.sweep(0, 2s));
+  CHECK(all.sweep(1, 2s));
+  CHECK(all.accounts() == 2);
+  CHECK_FALSE(all.sweep(1, 122s));
+  CHECK(all.accounts() == 1);
+}
+
 } // namespace troupe::answers_test

@@ -1,8 +1,5 @@
 #include "actors/jetstream/stream/id_index.hpp"
 
-#include <sodium.h>
-
-#include <bit>
 #include <span>
 #include <utility>
 
@@ -29,11 +26,7 @@ void id_index::table::vacate(std::uint32_t hole) {
 }
 
 std::uint32_t id_index::tag_of(const storage::id_hash& hash) const {
-  static_assert(sizeof key_ == crypto_shorthash_KEYBYTES);
-  std::array<unsigned char, crypto_shorthash_BYTES> keyed{};
-  crypto_shorthash(keyed.data(), reinterpret_cast<const unsigned char*>(hash.data()), hash.size(),
-                   key_.data());
-  return static_cast<std::uint32_t>(std::bit_cast<std::uint64_t>(keyed)) | 1;
+  return static_cast<std::uint32_t>(keyed_({hash.data(), hash.size()})) | 1;
 }
 
 /// All tables fill at the same pace. Each has its own series of capacities, or they would all
@@ -69,7 +62,7 @@ void id_index::split() {
 void id_index::insert(const storage::id_hash& hash, std::uint32_t value) {
   if (tables_.empty()) {
     tables_.resize(1);
-    randombytes_buf(key_.data(), key_.size());
+    keyed_ = keyed_hash::random();
   }
   if (tables_.size() == 1 && size_ == max_unsplit_size) split();
   put({tag_of(hash), value});

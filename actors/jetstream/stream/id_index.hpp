@@ -8,13 +8,13 @@
 // Pure, but for that key, on which no result depends. About 15 bytes for each entry.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "protocol/auth/keyed_hash.hpp"
 #include "storage/ids/stored_id.hpp"
 
 namespace troupe::jetstream {
@@ -69,7 +69,7 @@ private:
   void resize(std::size_t number, std::uint64_t entries);
 
   std::vector<table> tables_; // none while the index is empty
-  std::array<unsigned char, 16> key_{};
+  keyed_hash keyed_;
   std::size_t size_ = 0, capacity_ = 0;
 };
 
