@@ -84,6 +84,23 @@ TEST_CASE("revocation: a narrower login withdraws only the rights that no sessio
   CHECK(core.on_notice(login, here, due).size() == 1 - lost.size());
 }
 
+TEST_CASE("revocation: a node that never answers delays a withdrawal, but does not prevent it") {
+  const role_rights_ptr wide = revocable_rights("s.>"), narrow = revocable_rights("s.a");
+  routing::rights_ledger ledger;
+  withdrawal_core core("A");
+  ledger.add("ann", wide, {}, [](const role_rights& a, const role_rights& b) { return &a == &b; });
+  core.on_notice({std::string(rights_notice::held), "A", {}, {}, "silent"}, ledger, {});
+  REQUIRE(core.on_change({"ann", nullptr, narrow}, ledger, {}).back().kind == "question");
+  std::vector<rights_notice> repeats;
+  for (std::size_t n = 0; n < withdrawal_core::most_repeats; ++n)
+    REQUIRE(core.take_due(ledger, core.deadline().value(), repeats).empty());
+  const auto lost = core.take_due(ledger, core.deadline().value(), repeats);
+  REQUIRE(lost.size() == 1);
+  CHECK(lost[0].before == wide);
+  CHECK(repeats.size() == withdrawal_core::most_repeats);
+  CHECK_FALSE(core.deadline().has_value());
+}
+
 TEST_CASE("revocation: the ledger forgets only rights without a session") {
   using ledger_type = routing::rights_ledger;
   const auto is_same = [](const role_rights& a, const role_rights& b) { return &a == &b; };

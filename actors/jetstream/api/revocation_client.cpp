@@ -34,7 +34,22 @@ void revocation_client::step_withdrawals(watched_account& watched, Step step) {
     if (system_)
       client_.direct->publish(*system_, {rights_notice_subject, {}, {}, to_json(notice)});
   }
-  if (const auto due = watched.core.deadline()) alarm_.not_after(*due);
+  if (const auto due = watched.core.deadline()) {
+    asking_.insert(account->name());
+    alarm_.not_after(*due);
+  }
+}
+
+revocation_client::watched_account& revocation_client::watch(const routing::account_ptr& account) {
+  if (watched_.size() >= prune_at_) {
+    std::erase_if(watched_, [](const auto& one) { return one.second.account.expired(); });
+    prune_at_ = 2 * watched_.size() + 1;
+  }
+  watched_account& watched =
+      watched_.try_emplace(account->name(), watched_account{{}, withdrawal_core(account->name())})
+          .first->second;
+  watched.account = account;
+  return watched;
 }
 
 void revocation_client::add(const routing::account_ptr& account, routing::rights_change change) {
@@ -51,10 +66,7 @@ void revocation_client::add(const routing::account_ptr& account, routing::rights
     client_.direct->subscribe(system_, rights_notice_subject, {},
                               [this](const routing::internal_message& m) { on_notice(m.body()); });
   }
-  watched_account& watched =
-      watched_.try_emplace(account->name(), watched_account{{}, withdrawal_core(account->name())})
-          .first->second;
-  watched.account = account;
+  watched_account& watched = watch(account);
   step_withdrawals(watched, [&](routing::rights_ledger& ledger) {
     return watched.core.on_change(change, ledger, home_.now());
   });
@@ -82,6 +94,7 @@ void revocation_client::close() {
   client_.direct->forget();
   jobs_.clear();
   watched_.clear();
+  asking_.clear();
   routing::run_on(client_.handle, [](routing::internal_client& client) {
     client.quit(caf::exit_reason::user_shutdown);
   });
@@ -95,21 +108,26 @@ void revocation_client::forget_gone_peers(watched_account& watched) {
   });
 }
 
+void revocation_client::settle_questions(watched_account& watched) {
+  const routing::account_ptr account = watched.account.lock();
+  const auto deadline = watched.core.deadline();
+  if (deadline && *deadline <= home_.now()) forget_gone_peers(watched);
+  std::vector<routing::rights_change> due;
+  step_withdrawals(watched, [&](routing::rights_ledger& ledger) {
+    std::vector<rights_notice> notices;
+    due = watched.core.take_due(ledger, home_.now(), notices);
+    return notices;
+  });
+  for (routing::rights_change& change : due)
+    revoke(account, std::move(change));
+}
+
 void revocation_client::on_alarm() {
-  std::erase_if(watched_, [](const auto& one) { return one.second.account.expired(); });
-  for (auto& named : watched_) {
-    watched_account& watched = named.second;
-    if (!watched.core.deadline()) continue;
-    if (*watched.core.deadline() <= home_.now()) forget_gone_peers(watched);
-    const routing::account_ptr account = watched.account.lock();
-    std::vector<routing::rights_change> due;
-    step_withdrawals(watched, [&](routing::rights_ledger& ledger) {
-      std::vector<rights_notice> notices;
-      due = watched.core.take_due(ledger, home_.now(), notices);
-      return notices;
-    });
-    for (routing::rights_change& change : due)
-      revoke(account, std::move(change));
+  for (const std::string& name : std::exchange(asking_, {})) {
+    const auto found = watched_.find(name);
+    if (found == watched_.end()) continue;
+    if (found->second.account.expired()) watched_.erase(found);
+    else settle_questions(found->second);
   }
   for (auto at = jobs_.begin(); at != jobs_.end();) {
     job& one = (at++)->second;

@@ -4,7 +4,9 @@
 // Thread: the reactor of its gate, which closes it.
 #pragma once
 
+#include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 
 #include "actors/jetstream/api/revocation_core.hpp"
@@ -42,6 +44,10 @@ private:
   template <class Step>
   void step_withdrawals(watched_account& watched, Step step);
   void forget_gone_peers(watched_account& watched);
+  /// Returns the account's entry in `watched_`, which it adds if need be.
+  watched_account& watch(const routing::account_ptr& account);
+  /// Ends the account's questions that are due, and revokes the rights that no session holds.
+  void settle_questions(watched_account& watched);
   void on_alarm();
   /// May erase the job.
   void advance(job& one);
@@ -53,6 +59,8 @@ private:
   std::map<std::string, job> jobs_; // by account
   const routing::account_ptr system_;
   std::map<std::string, watched_account> watched_; // those with logins that may differ, by name
+  std::set<std::string> asking_;                   // those of them with open questions
+  std::size_t prune_at_ = 0;                       // the size at which deleted accounts are dropped
   const std::string node_ = nuid().next();         // its name in the notices
   bool is_subscribed_ = false;
 };
