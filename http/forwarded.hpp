@@ -11,8 +11,8 @@
 namespace troupe::http {
 
 /// Returns the client's address as the request's headers claim it, in at most 400 bytes of
-/// printable ASCII. It is "unknown" if they show a proxy but no address, and empty if they show no
-/// proxy.
+/// printable ASCII. An IP address loses its port. The text is "unknown" if the headers show a proxy
+/// but no address, and empty if they show no proxy.
 std::string forwarded_for(const websocket::http_request& request);
 
 /// Returns the part of that text which the nearest proxy has written, if there is a proxy.

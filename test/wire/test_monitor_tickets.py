@@ -164,7 +164,7 @@ class SingleSignOn(LoginCase):
             c.request("POST", "/ui/ticket", json.dumps(grant), {"X-Forwarded-For": forwarded, "X-Real-IP": forwarded[:6]})
             return finish(c).status
 
-        statuses = [send({**p.grant(), "code": "wrong"}, f"10.{n}; 1, 203.0.113.6") for n in range(45)]
+        statuses = [send({**p.grant(), "code": "wrong"}, f"10.{n}; 1, 203.0.113.6:{4000 + n}") for n in range(45)]
         self.assertEqual(statuses, [401] * 32 + [503] * 13)
         self.assertEqual(send(p.grant(), "203.0.113.7"), 200)
 
@@ -198,6 +198,9 @@ class Forwarded(LoginCase):
                 (basic("ops"), {"X-Forwarded-For": "203.0.113.7", "X-Real-IP": "203.0.113.7"}, "203.0.113.7"),
                 (basic("ops"), {"X-Forwarded-For": "a", "Forwarded": 'for="[::7]"'}, 'a; for="[::7]"'),
                 (basic("ops", "s3cr3t-no"), {"X-Forwarded-For": "x" * 9000 + "\xff, 203.0.113.8"}, "..." + "x" * 114 + "?, 203.0.113.8"),
+                (basic("ops"), {"X-Forwarded-For": "2001:db8::1, [::2]:80, 203.0.113.9:4711"}, "2001:db8::1, [::2], 203.0.113.9"),
+                (basic("ops"), {"Forwarded": 'for="[::8]:4711";proto=https'}, 'for="[::8]";proto=https'),
+                (basic("ops"), {"CloudFront-Viewer-Address": "2001:db8::3:4711"}, "2001:db8::3"),
                 (ticket(s, user="reader"), {"Via": "1.1 proxy"}, "unknown")):
             with_headers(s, "/varz", {"Authorization": login, **headers})
             audited(s, address="127.0.0.1", forwarded=shown)
