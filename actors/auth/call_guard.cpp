@@ -259,9 +259,8 @@ struct guarded_call {
   /// The archive's consumers pass no guard. Under a scope the receiver refuses those that publish.
   guard_verdict restore() const {
     if (!rights.manages(stream)) return manager();
-    const size_t factor = checks.port.size_factor() * restore_bound_factor;
     restore_request asked;
-    if (body.size() > max_request_bytes * factor || is_oversized_restore(body, factor)
+    if (is_oversized_restore(body, checks.port.size_factor())
         || read_request(body, unknown_fields::ignored, asked))
       return unreadable();
     if (std::string why = check_subjects(asked.config); !why.empty()) return {std::move(why)};

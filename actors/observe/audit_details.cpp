@@ -201,10 +201,8 @@ std::string request_details(std::string_view subject, std::string_view body,
   add_detail(out, "stream", use ? use->stream : what.stream);
   add_detail(out, "consumer", use ? use->consumer : what.consumer);
   if (body.size() > max_request_bytes) body = trimmed_request(body);
-  const std::size_t restore_factor = size_factor * restore_bound_factor;
   const bool is_oversized = what.call == api_call::stream_restore
-                                ? body.size() > max_request_bytes * restore_factor
-                                      || is_oversized_restore(body, restore_factor)
+                                ? is_oversized_restore(body, size_factor)
                                 : is_oversized_request(body, size_factor);
   if (!is_oversized) describe_body(out, what.call, body);
   return out;

@@ -58,7 +58,9 @@ struct json_record<restore_outline> {
 };
 
 bool is_oversized_restore(std::string_view body, size_t size_factor) {
-  const size_t most = size_factor * max_request_values;
+  const size_t factor = size_factor * restore_bound_factor;
+  if (body.size() > factor * max_request_bytes) return true;
+  const size_t most = factor * max_request_values;
   const size_t values = count_json_values(body);
   if (values <= most) return false;
   restore_outline outline;

@@ -34,7 +34,8 @@ std::optional<api_error> read_request(std::string_view body, unknown_fields rule
 /// A client's restore has so many times the bounds of a creation: a stream has gained defaults
 /// since, and those of an account come back in any order.
 inline constexpr size_t restore_bound_factor = 2;
-/// Its `state` does not count: that may list each deleted message, and is only skipped.
+/// Returns whether a client's restore exceeds those bounds. The values of its `state` do not count:
+/// that may list each deleted message, and is only skipped.
 bool is_oversized_restore(std::string_view body, size_t size_factor);
 
 std::string snapshot_response(const stream_info& info);

@@ -329,7 +329,7 @@ void api_gate::admit(api_request entering, std::string_view headers, std::string
       front_.size_factor() * (what.call == api_call::stream_restore ? restore_bound_factor : 1);
   const bool is_oversized =
       headers.size() + body.size() > max_request_bytes * factor
-      || (route.is_bounded_restore && is_oversized_restore(body, factor))
+      || (route.is_bounded_restore && is_oversized_restore(body, front_.size_factor()))
       || (what.call != api_call::stream_restore && is_oversized_request(body, factor));
   if (is_oversized && !redrives)
     return front_.respond(request, error_response(what.call, oversized_request_error(factor)));
