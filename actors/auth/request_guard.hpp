@@ -58,6 +58,7 @@ struct guard_verdict {
 struct scoped_ack {
   std::string payload;
   int32_t header_bytes = -1;
+  std::string scope{}; // for the audit log
 };
 
 /// Allows all to a user without roles. `is_answer`: the session has got a request with this subject

@@ -42,8 +42,10 @@ guard_verdict session_guard::check_consumer(const user_rules& user, const guard_
   if (!verdict.is_allowed()) return verdict;
   if (consumers_.size() == most_known_consumers) consumers_.erase(consumers_.begin());
   scoped_ack ack;
-  if (!verdict.scope.empty() && named.starts_with("$JS.ACK."))
+  if (!verdict.scope.empty() && named.starts_with("$JS.ACK.")) {
     ack.payload = add_scope(named, "+ACK", ack.header_bytes, verdict.scope);
+    ack.scope = verdict.scope;
+  }
   consumers_.push_back({std::string(named), verdict.scope, std::move(ack)});
   return verdict;
 }

@@ -104,9 +104,7 @@ private:
     return client_.access.account().has_answering_stream(subject, home().index());
   }
   std::unique_ptr<observe::audit_scope> begin_audit(const op& pub, std::string_view scope) override;
-  const scoped_ack* known_ack(std::string_view to) override {
-    return is_audited_ ? nullptr : client_.access.known_ack(to);
-  }
+  const scoped_ack* known_ack(std::string_view to) override { return client_.access.known_ack(to); }
   routing::subscription* subscribe(std::string_view subject, std::string_view queue,
                                    std::string_view sid) override {
     return client_.access.subscribe(*this, subject, queue, sid);

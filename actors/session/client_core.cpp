@@ -354,7 +354,8 @@ bool client_core::publish_known_ack(const op& o) {
   scoped.payload = ack->payload;
   scoped.header_bytes = ack->header_bytes;
   if (verbose_) send_ok();
-  port_.publish_copy(scoped);
+  const auto audit = port_.begin_audit(o, ack->scope); // changes no rights, so `ack` stays valid
+  if (!port_.publish_copy(scoped) && audit) audit->on_no_responders();
   return true;
 }
 

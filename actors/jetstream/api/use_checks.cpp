@@ -28,9 +28,10 @@ std::int64_t weight_of_use(const std::string& key) { return 1 + std::ssize(key) 
 } // namespace
 
 std::optional<use_check> use_checks::add(const observe::scoped_use& use, nanos now) {
-  std::string key = std::to_string(value(use.producer));
-  key.append(" ").append(use.of.prefix).append(" ").append(use.scope);
-  if (const auto known = known_.find(key); known != known_.end()) {
+  key_.clear();
+  key_.append(std::to_string(value(use.producer)));
+  key_.append(" ").append(use.of.prefix).append(" ").append(use.scope);
+  if (const auto known = known_.find(key_); known != known_.end()) {
     std::optional<use_check>& next = known->second.next;
     if (next) next->call->repeat();
     else next = check_of_use(use);
@@ -38,7 +39,7 @@ std::optional<use_check> use_checks::add(const observe::scoped_use& use, nanos n
   }
   const auto own = weights_.find(use.account);
   if (has_share(own == weights_.end() ? 0 : own->second, total_weight_, max_known_uses))
-    remember(std::move(key), use.account, now);
+    remember(key_, use.account, now);
   return check_of_use(use);
 }
 

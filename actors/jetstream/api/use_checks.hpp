@@ -55,6 +55,7 @@ private:
   void forget(by_use::iterator use);
 
   by_use known_;
+  std::string key_;    // of the use at hand; keeps its memory
   by_account weights_; // of the known uses
   std::int64_t total_weight_ = 0;
   std::deque<std::pair<nanos, by_use::iterator>> order_;
