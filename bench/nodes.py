@@ -80,7 +80,7 @@ class Bystanders:
         two.send("SUB beside.* 1\r\n")
         nodes.settle([one, two])
         self.pipe, theirs = multiprocessing.Pipe()
-        self.process = multiprocessing.Process(target=self._run, args=(one, two, theirs), daemon=True)
+        self.process = multiprocessing.get_context("fork").Process(target=self._run, args=(one, two, theirs), daemon=True)
         self.process.start()
         self.pipe.recv()
 

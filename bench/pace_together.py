@@ -83,7 +83,7 @@ def measure(binary: str, scene: Together, seconds: float) -> tuple[float, int]:
     with servers(binary, scene) as (near, far):
         publisher, slow, healthy = connect(near), [connect(far, ">") for _ in scene.slow], connect(far, "orders")
         wait_until(lambda: publisher.send(pub("orders")).fence() and healthy.read_to_fence(), "the link")
-        readers = [Reader(healthy, 1e6), *map(Reader, slow, scene.slow)]
+        readers = [Reader(healthy, 1e6), *map(Reader, slow, scene.slow, strict=True)]
         for reader in readers:
             reader.start()
         block = pub("orders", b"x" * scene.size) * max(1, 65536 // scene.size)

@@ -37,7 +37,7 @@ class Pinger:
 
     def __init__(self, port: int) -> None:
         self.pipe, theirs = multiprocessing.Pipe()
-        self.process = multiprocessing.Process(target=self._run, args=(port, theirs), daemon=True)
+        self.process = multiprocessing.get_context("fork").Process(target=self._run, args=(port, theirs), daemon=True)
         self.process.start()
         theirs.close()
         self.pipe.recv()

@@ -89,7 +89,7 @@ function(troupe_unit_tests folder)
 endfunction()
 
 # Builds the Go programs before the tests that use them: once, and outside of their time limits.
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 add_test(NAME ${TROUPE_TEST_PREFIX}wire.go_server_build
          COMMAND ${Python3_EXECUTABLE} -B -c "from harness.peer import build_all; exit(0 if build_all() else 77)"
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/wire)

@@ -1,8 +1,8 @@
 # Real clients against the server: one ctest entry per client. By hand: test/clients/run --server PATH [node|python|go|cli|tools|browser].
 # A client whose toolchain is not there is skipped (exit code 77) and says so.
-find_package(Python3 3.11 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(NOT Python3_Interpreter_FOUND)
-  message(WARNING "no Python 3.11: the client tests are left out")
+  message(WARNING "no Python 3.15: the client tests are left out")
   return()
 endif()
 

@@ -1,7 +1,7 @@
 # The operator's tools for clusters in deploy/: one ctest entry per module.
-find_package(Python3 3.11 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(NOT Python3_Interpreter_FOUND)
-  message(WARNING "no Python 3.11: the tests of deploy/ are left out")
+  message(WARNING "no Python 3.15: the tests of deploy/ are left out")
   return()
 endif()
 

@@ -1,7 +1,13 @@
 """What the chart nats 2.14.2 asks of a server with deploy/helm/values.yaml. The chart itself is not in this repository."""
 
 import json
+import os
+import subprocess
 from dataclasses import dataclass
+
+from tools import TREE  # also puts the harness on the path
+
+from harness import toolbox
 
 # Of the values from which RECORDED was taken.
 VALUES_SHA256 = "9f6e0d72cbd499b145670efcf6d76dab6a63a78f64a3df9f57a645b2c3f89590"
@@ -37,12 +43,21 @@ def _recorded() -> Chart:
 RECORDED = _recorded()
 
 
-def of_manifest(path: str) -> Chart:
-    """From the manifest of a release named nats. Needs PyYAML."""
-    import yaml
+def python_with_yaml() -> str:
+    """Returns an interpreter that has PyYAML. The first call needs the network."""
+    return os.path.join(toolbox.python_packages("yaml", os.path.join(TREE, "test/deploy/requirements.txt")), "bin", "python")
 
-    with open(path, encoding="utf-8") as f:
-        objects = {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(f) if item}
+
+def documents(path: str) -> list:
+    """Returns the documents of a YAML file."""
+    convert = "import json, sys, yaml; json.dump(list(yaml.safe_load_all(sys.stdin.buffer)), sys.stdout)"
+    with open(path, "rb") as f:
+        return json.loads(subprocess.check_output([python_with_yaml(), "-c", convert], stdin=f))
+
+
+def of_manifest(path: str) -> Chart:
+    """From the manifest of a release named nats."""
+    objects = {(item["kind"], item["metadata"]["name"]): item for item in documents(path) if item}
     spec = objects["StatefulSet", "nats"]["spec"]
     pod = spec["template"]["spec"]
     server, reloader = pod["containers"]

@@ -9,7 +9,7 @@ import time
 import unittest
 from pathlib import Path
 
-from chart import PORT, RECORDED, VALUES_SHA256, of_manifest
+from chart import PORT, RECORDED, VALUES_SHA256, documents, of_manifest, python_with_yaml
 from pods import Pod, make_network
 from tools import SECONDS, TREE, ToolCase, server_binary, wait_until
 
@@ -38,9 +38,7 @@ class Record(unittest.TestCase):
 class Tokens(ToolCase):
     def test_the_server_accepts_the_values(self) -> None:
         """The chart adds `config.merge` to its configuration as JSON."""
-        import yaml
-
-        merge = yaml.safe_load(Path(TREE, "deploy/helm/tokens.yaml").read_bytes())["config"]["merge"]
+        merge = documents(f"{TREE}/deploy/helm/tokens.yaml")[0]["config"]["merge"]
         file = self.write("nats.conf", json.dumps(merge, indent=2).removesuffix("\n}") + "," + CHART.config.removeprefix("{"))
         subprocess.run([server_binary(), "-t", "-c", file], env={**os.environ, "SERVER_NAME": "nats-0"}, check=True)
 
@@ -127,6 +125,7 @@ class StatefulSet(ToolCase):
 
 if __name__ == "__main__":
     if ISOLATED not in os.environ:
+        python_with_yaml()  # the namespace has no network to install it
         tried = subprocess.run(["unshare", "--net", "--mount", "sh", "-ec", "ip link add type bridge; ip link add type veth"],
                                capture_output=True, text=True, check=False)
         if not tried.returncode:

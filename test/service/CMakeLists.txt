@@ -1,7 +1,7 @@
 # What a service manager and an operator see of the process: sd_notify, the start log, refused configurations.
-find_package(Python3 3.11 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(NOT Python3_Interpreter_FOUND)
-  message(WARNING "no Python 3.11: the service tests are left out")
+  message(WARNING "no Python 3.15: the service tests are left out")
   return()
 endif()
 

@@ -19,7 +19,7 @@ UI = ROOT / "http" / "ui"
 def install(folder: str) -> None:
     for path in SETUP:
         shutil.copy(path, folder)
-    subprocess.run(["npm", "ci", "--silent", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=True)
+    subprocess.run(["npm", "ci", "--silent", "--engine-strict", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=True)
 
 
 @unittest.skipIf(os.environ.get("WIRE_SANITIZED"), "the scripts are the same in every build")

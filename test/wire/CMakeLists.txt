@@ -1,8 +1,8 @@
 # The wire tests: one ctest entry per module, so that ctest -j runs them side by side (all ports are ephemeral).
 # Each file test_*.py is one; run by hand: test/wire/run --server PATH [-k FILTER].
-find_package(Python3 3.11 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(NOT Python3_Interpreter_FOUND)
-  message(WARNING "no Python 3.11: the wire tests are left out")
+  message(WARNING "no Python 3.15: the wire tests are left out")
   return()
 endif()
 

@@ -3,18 +3,18 @@
 import json
 import os
 import pathlib
-import subprocess
 import time
 import unittest
 
-from harness import WireCase, connect_line, msg, pub, run_binary, server_binary, toolbox, wait_until
+from harness import WireCase, connect_line, msg, pub, run_binary, server_binary, wait_until
 from harness.callout import SUBJECT, VIOLATION, Request, response, user_of
 from harness.cluster_case import cluster_url
 from harness.leaf_case import config_of, leafs, remote, troupe_only
 from harness.ml_dsa import SETS, MlDsaKey, id_of, verify
 from harness.nkeys import ACCOUNT, NO_LIMITS, OPERATOR, USER, Key, creds, with_header
-from harness.oidc_provider import provided
+from harness.oidc_provider import missing
 from harness.openssl import ml_dsa_environment
+from harness.peer import recent_go_server
 from harness.status_case import problems
 
 PONG = "PONG\r\n"
@@ -24,12 +24,9 @@ PATIENT = "authorization { timeout: 30 }\n"
 
 
 def nats_server() -> str:
-    """The peer of the other modules is older. This one needs a newer Go, which `go` fetches."""
-    def build(folder: str) -> None:
-        subprocess.run(["go", "install", "github.com/nats-io/nats-server/v2@v2.15.4"], cwd=folder, check=True,
-                       env={**toolbox.go_environment(), "GOTOOLCHAIN": "go1.27.5", "GOBIN": folder})
-
-    return os.environ.get("NATS_SERVER_ML_DSA") or os.path.join(provided(toolbox.cache("nats-server-2.15.4"), ("go",), build), "nats-server")
+    if not (path := recent_go_server()):
+        raise missing("no nats-server: install Go, or set NATS_SERVER")
+    return path
 
 
 def signed(key, nonce, kind="client"):

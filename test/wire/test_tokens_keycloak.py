@@ -2,15 +2,16 @@
 
 import json
 import os
+import re
 import subprocess
 
 from harness import toolbox
 from harness.issuer import DISCOVERY
-from harness.oidc_provider import Provider, ask, conda_packages, missing, provided
+from harness.oidc_provider import Provider, ask, missing, provided
 from harness.token_case import ACCEPTED, EXPIRED, TokenCase
 
 VERSION = "26.7.3"
-JDK = "25"  # from conda-forge: Debian 12 has 17, which is too old
+JAVA = 25
 SECRET = "secret-of-the-test-realm"
 ISOLATED = ["unshare", "--map-root-user", "--mount", "--pid", "--kill-child", "--mount-proc",
             "sh", "-ec", 'mount -t tmpfs none /run; exec "$@"', "-"]
@@ -35,7 +36,8 @@ class Keycloak(Provider):
         if subprocess.run([*ISOLATED, "true"], capture_output=True, check=False).returncode:
             raise missing("no namespace for an empty /run")
         folder = provided(toolbox.cache(f"keycloak-{VERSION}"), ("mvn", "java"), download)
-        java_home = os.path.join(conda_packages(f"openjdk-{JDK}", f"openjdk={JDK}"), "lib", "jvm")
+        if int(re.search(r"\d+", subprocess.check_output(["java", "--version"], text=True))[0]) < JAVA:
+            raise missing(f"the java in PATH is older than {JAVA}")
         super().__init__()
         archive = os.path.join(folder, f"keycloak-quarkus-dist-{VERSION}.tar.gz")
         subprocess.run(["tar", "-xf", archive, "--strip-components=1", "--no-same-owner"], cwd=self.dir, check=True)
@@ -44,7 +46,7 @@ class Keycloak(Provider):
         self.url = self.origin + "/realms/acme"
         self.launch([*ISOLATED, "bin/kc.sh", "start-dev", "--http-host=127.0.0.1", f"--http-port={self.port}", "--import-realm",
                      "--bootstrap-admin-client-id=admin", f"--bootstrap-admin-client-secret={SECRET}"],
-                    lambda: ask(self.url + DISCOVERY) and self.token("admin", "master"), deadline=400, JAVA_HOME=java_home)
+                    lambda: ask(self.url + DISCOVERY) and self.token("admin", "master"), deadline=400)
 
     def token(self, client, realm="acme", kind="access_token"):
         form = {"grant_type": "client_credentials", "client_id": client, "client_secret": SECRET}

@@ -12,7 +12,6 @@ import unittest
 from harness import Server, free_port, not_yet, run_binary, server_binary
 from harness.nkeys import USER, Key
 from harness.peer import go_server_source, recent_go_server
-from harness.shape import NEWER_THAN_PEER
 from harness.tls_case import CA, tls
 
 IS_TROUPE = not_yet.is_troupe(server_binary())
@@ -81,7 +80,7 @@ class SameFile(unittest.TestCase):
         self.assertGreater(compared, 30)
 
     def same(self, theirs, ours):
-        skipped = OWN | ELSEWHERE | NOT_SHOWN | NEWER_THAN_PEER
+        skipped = OWN | ELSEWHERE | NOT_SHOWN
         differ = {k: (theirs.get(k, "none"), ours.get(k, "none")) for k in {*theirs, *ours} - skipped
                   if theirs.get(k, "none") != ours.get(k, "none")}
         self.assertEqual(differ, {}, "option: (the Go server's, ours)")

@@ -9,9 +9,9 @@ from harness.server import is_troupe, server_binary
 
 DENY = 'permissions: {subscribe: {deny: ["foo.*"]}}'
 USERS = "authorization {{ users: [{{user: a, password: pw, {}}}, {{user: b, password: pw}}] }}\n"
+troupe_only = unittest.skipUnless(is_troupe(server_binary()), "a reload of nats-server leaves the permissions of a leaf connection as they are")
 
 
-@unittest.skipUnless(is_troupe(server_binary()), "the Go server of these tests refuses the subscription")
 class Wide(LeafCase):
     def check(self, sender: RawClient, receiver: RawClient) -> None:
         self.assertEqual(self.arrivals(sender, ["foo.a", "foo.>", "foo.a.b"], receiver), [["foo.a.b"]])
@@ -48,6 +48,7 @@ class Wide(LeafCase):
         hub = self.hub(more=USERS.format(DENY))
         self.check(*self.pair(self.user(hub, "b"), self.client(self.spoke(remote(hub, login="a:pw")))))
 
+    @troupe_only
     def test_leaf_on_reload(self) -> None:
         hub = self.hub(more=USERS.format(DENY.replace("foo.*", "other")))
         sender, receiver = self.pair(self.user(hub, "b"), self.client(self.spoke(remote(hub, login="a:pw"))))
@@ -55,6 +56,7 @@ class Wide(LeafCase):
         self.reaches(sender, receiver, "reloaded")
         self.check(sender, receiver)
 
+    @troupe_only
     def test_no_narrowed_leaf_outlives_the_reload(self) -> None:
         accounts = [f"E{i}" for i in range(200)]  # more than the hub renews in a turn
         hub = self.hub("isolate: true, authorization { timeout: 30 }", USERS.format(DENY.replace("foo.*", "other")))

@@ -165,8 +165,8 @@ class Reader:
 
     def span(self, key: str, default: float | None = None, least: float = 0, most: float = SECONDS_MAX) -> float | None:
         """Seconds of "250ms", "2s", "1.5min" or a plain number of seconds."""
-        value = self.take(key, (str, int, float), default)
-        if value is default:
+        value: str | float | None = self.take(key, (str, int, float), default)
+        if value is None or value is default:
             return default
         match = _SPAN.fullmatch(value) if isinstance(value, str) else None
         if match:
@@ -199,7 +199,7 @@ def load_upgrade(path: str, jetstream: bool = False) -> Scenario:
     names = list(table["node"]) if isinstance(table.get("node"), dict) else []
     if not names:
         raise Problem(f"{plain(path)} has no [node.NAME]")
-    read_only = {key: table[key] for key in ("node", "system", "workload") if key in table}
+    read_only: dict[str, Any] = {key: table[key] for key in ("node", "system", "workload") if key in table}
     scenario = read({**read_only, "fault": [{"restart": name, "at": 0} for name in names]}, jetstream)
     return replace(scenario, load=replace(scenario.load, clients_move=True))
 

@@ -33,16 +33,8 @@ type claimsList struct {
 	Data   []string           `json:"data"`
 }
 
-// With the fields of nats-server 2.15.4, whose module needs a newer Go.
-type varz struct {
-	server.Varz
-	MaxConnectLine    int32    `json:"max_connect_line,omitempty"`
-	AllowedAlgorithms []string `json:"allowed_algorithms,omitempty"`
-	KeyAlgorithms     []string `json:"key_algorithms,omitempty"`
-}
-
 var types = map[string]func() any{
-	"Varz":            func() any { return new(varz) },
+	"Varz":            func() any { return new(server.Varz) },
 	"Connz":           func() any { return new(server.Connz) },
 	"Subsz":           func() any { return new(server.Subsz) },
 	"Routez":          func() any { return new(server.Routez) },

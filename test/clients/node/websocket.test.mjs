@@ -1,5 +1,4 @@
-// The current client over WebSocket, as it runs in browsers, with compression. Node 20 has WebSocket behind a flag.
-import { test } from "node:test";
+// The current client over WebSocket, as it runs in browsers, with compression.
 import * as core from "@nats-io/nats-core";
 import { suite } from "./suite.mjs";
 
@@ -8,16 +7,12 @@ const has = (type) => (e) => {
   throw new Error(`expected ${type.name}, got ${e?.name}: ${e?.message}`, { cause: e });
 };
 
-if (globalThis.WebSocket === undefined) {
-  test("wsconnect", { skip: "this Node has no WebSocket" }, () => {});
-} else {
-  suite("wsconnect", { ...core, connect: core.wsconnect }, {
-    websocket: true,
-    noResponders: has(core.errors.NoRespondersError),
-    timeout: has(core.errors.TimeoutError),
-    authorization: has(core.errors.AuthorizationError),
-    maxPayload: /max_payload|Payload/i,
-    statusText: (s) => String(s.error?.message ?? s.data),
-    lameDuck: "ldm",
-  });
-}
+suite("wsconnect", { ...core, connect: core.wsconnect }, {
+  websocket: true,
+  noResponders: has(core.errors.NoRespondersError),
+  timeout: has(core.errors.TimeoutError),
+  authorization: has(core.errors.AuthorizationError),
+  maxPayload: /max_payload|Payload/i,
+  statusText: (s) => String(s.error?.message ?? s.data),
+  lameDuck: "ldm",
+});

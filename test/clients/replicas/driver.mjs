@@ -41,14 +41,6 @@ async function fetchForEver(consumer) {
   }
 }
 
-// A delivery that dies with the leader leaves a gap, at which nats.js 3.4.0 recreates its ordered consumer. It still counts the
-// pulls of the old one, asks for a batch of 0, gets one message, and waits for missing heartbeats. It does so with nats-server too.
-async function forgetPullsAtReset(messages) {
-  for await (const { type } of messages.status()) {
-    if (type === "reset") Object.assign(messages.pending, { msgs: 0, bytes: 0, requests: 0 });
-  }
-}
-
 async function write() {
   for (let n = 1; !stopping; n++) {
     await insist(() => js.publish("node", String(n), { msgID: String(n) }));
@@ -101,9 +93,7 @@ const commands = {
     }
     show("consume", await (await insist(() => js.consumers.get("node", "consume"))).consume());
     show("push", await (await insist(() => js.consumers.getPushConsumer("node", "push"))).consume());
-    const ordered = await (await insist(() => js.consumers.get("node"))).consume();
-    forgetPullsAtReset(ordered);
-    show("ordered", ordered);
+    show("ordered", await (await insist(() => js.consumers.get("node"))).consume());
     show("watch", await insist(() => keys.watch()));
     fetchForEver(await insist(() => js.consumers.get("node", "fetch")));
     writer = write();

@@ -23,7 +23,6 @@ FLAGS = ["-varz", "-connz", "-connz_detailed", "-subz", "-routez", "-gatewayz", 
          "-jsz=all"]
 # Of the Go runtime of the exporter itself, not of the server.
 OWN = re.compile(r"^(go_|process_|promhttp_)")
-SINCE_2_15_4 = {"gnatsd_varz_max_connect_line"}
 # What a load determines, summed over the labels.
 DETERMINED = {"gnatsd_varz_in_msgs", "gnatsd_varz_in_bytes", "gnatsd_varz_out_msgs", "gnatsd_varz_out_bytes",
               "gnatsd_varz_total_connections", "gnatsd_varz_connections", "gnatsd_varz_slow_consumers", "gnatsd_varz_routes",
@@ -94,7 +93,7 @@ class Exporter(unittest.TestCase):
     def test_the_same_metrics_as_of_the_go_server(self):
         mine, want = self.scrape(server_binary()), self.scrape(os.path.abspath(PEER))
         self.assertEqual(sorted(set(want) - set(mine)), [], "missing")
-        self.assertEqual(sorted(set(mine) - set(want) - SINCE_2_15_4), [], "more than there should be")
+        self.assertEqual(sorted(set(mine) - set(want)), [], "more than there should be")
         self.assertGreater(len(want), 80)
         for name, metric in want.items():
             with self.subTest(metric=name):

@@ -42,7 +42,7 @@ ssize_t preadv2(int fd, const iovec* pieces, int count, off_t at, int flags) {
   return unless_faulty<ssize_t>("preadv2", fd, pieces, count, at, flags);
 }
 int fallocate(int fd, int mode, off_t at, off_t size) {
-  struct stat about {};
+  struct stat about{};
   if (::fstat(fd, &about) == 0 && at + size <= about.st_size) return 0;
   return unless_faulty<int>("fallocate", fd, mode, at, size);
 }

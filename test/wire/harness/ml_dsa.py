@@ -69,7 +69,7 @@ def _inverse(poly):
 
 
 def _each(function, *vectors):
-    return [list(map(function, *polys)) for polys in zip(*vectors, strict=True)]
+    return [list(map(function, *polys, strict=True)) for polys in zip(*vectors, strict=True)]
 
 
 def _norm(vector):
@@ -91,7 +91,7 @@ def _apply(p, public, vector):
 
 
 def _scaled(challenge, vector):
-    return [_inverse(map(int.__mul__, challenge, _ntt(poly))) for poly in vector]
+    return [_inverse(map(int.__mul__, challenge, _ntt(poly), strict=True)) for poly in vector]
 
 
 def _split(r, half):

@@ -118,8 +118,6 @@ def node_modules():
         subprocess.run(["npm", "ci", "--ignore-scripts", "--loglevel=error"], cwd=path, check=True)
 
     folder = provided(toolbox.cache("oidc", os.path.join(SOURCES, "package-lock.json")), ("node", "npm"), install)
-    if subprocess.run(["node", "-e", "URL.parse('a:b')"], capture_output=True, check=False).returncode:
-        raise unittest.SkipTest("oidc-provider needs Node 20.18 or later")
     return os.path.join(folder, "node_modules")
 
 

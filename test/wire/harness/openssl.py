@@ -1,8 +1,9 @@
 """An OpenSSL with ML-DSA for the server under test: the system's, or 3.5 of conda-forge."""
 
-import ctypes
 import functools
 import os
+import shutil
+import subprocess
 
 from . import toolbox
 from .oidc_provider import conda_packages
@@ -10,9 +11,9 @@ from .oidc_provider import conda_packages
 
 @functools.lru_cache(maxsize=None)
 def system_has_ml_dsa() -> bool:
-    fetch = ctypes.CDLL("libcrypto.so.3").EVP_SIGNATURE_fetch
-    fetch.restype = ctypes.c_void_p
-    return fetch(None, b"ML-DSA-44", None) is not None
+    """Asks the system's `openssl`: the libcrypto that Python loads may be another one than the server's."""
+    command = [shutil.which("openssl", path=os.defpath) or "openssl", "list", "-signature-algorithms"]
+    return "ML-DSA-44" in subprocess.check_output(command, text=True)
 
 
 def ml_dsa_environment() -> dict[str, str]:

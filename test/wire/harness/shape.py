@@ -43,7 +43,5 @@ def differences(want, got, path="$"):
     return [] if want == got else [f"{path}: {want} expected, {got} found"]
 
 
-# In /varz since nats-server 2.15.4; the server that the tests compare with is older.
-NEWER_THAN_PEER = {"max_connect_line", "key_algorithms"}
 # Build-dependent, or named by the implementation.
-OPTIONAL = {"git_commit", "feature_flags", *NEWER_THAN_PEER}
+OPTIONAL = {"git_commit", "feature_flags"}

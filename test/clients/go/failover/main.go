@@ -99,17 +99,6 @@ func (s *scene) start(replicas int) {
 	go s.write()
 }
 
-// putObject fails at a reconnect, as nats.go 1.55 does. Release 1.48 forgets the chunks without a PubAck then, and reports success.
-func (s *scene) putObject(ctx context.Context, n string) (any, error) {
-	nc := s.js.Conn()
-	before := nc.Stats().Reconnects
-	info, err := s.objects.PutBytes(ctx, "o"+n, content(n))
-	if err == nil && (!nc.IsConnected() || nc.Stats().Reconnects != before) {
-		err = nats.ErrDisconnected
-	}
-	return info, err
-}
-
 func (s *scene) write() {
 	count := 0
 	for ; !s.stopping.Load(); time.Sleep(20 * time.Millisecond) {
@@ -123,7 +112,7 @@ func (s *scene) write() {
 			return s.keys.PutString(ctx, "k"+n, n)
 		})
 		if count%objectEvery == 0 {
-			insist(func(ctx context.Context) (any, error) { return s.putObject(ctx, n) })
+			insist(func(ctx context.Context) (any, error) { return s.objects.PutBytes(ctx, "o"+n, content(n)) })
 		}
 		fmt.Println("written", n)
 	}
