@@ -2,6 +2,7 @@
 # systemd unit, manual pages and completions. install_tools.cmake adds the tools for clusters and the manual.
 #
 # The component `portable` is for archives: also the libraries that a distribution keeps secure itself.
+# The component `gcc_runtime` is part of every installation; the image takes it alone.
 set(private lib/troupe) # what the server finds beside itself
 
 # RPATH and not RUNPATH, so that the libraries find each other there too.
@@ -12,12 +13,30 @@ target_link_options(troupe PRIVATE -Wl,--disable-new-dtags)
 add_dependencies(troupe troupe_manual_pages)
 
 install(TARGETS troupe RUNTIME_DEPENDENCY_SET libraries DESTINATION bin)
+# A compiler outside the system's folders may add its own folder to the RPATH, which serves only the build folder.
+install(CODE "
+  file(RPATH_SET FILE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/bin/troupe\" NEW_RPATH \"\\$ORIGIN/../${private}\")")
+
+# GCC's runtime is newer than a distribution's. The compiler names its own; the loader might find the older one.
+set(gcc g++) # clang builds with the libstdc++ of this one
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(gcc ${CMAKE_CXX_COMPILER})
+endif()
+foreach(library IN ITEMS libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${gcc} -print-file-name=${library} OUTPUT_VARIABLE found OUTPUT_STRIP_TRAILING_WHITESPACE
+                  COMMAND_ERROR_IS_FATAL ANY)
+  if(NOT IS_ABSOLUTE "${found}")
+    message(FATAL_ERROR "${gcc} has no ${library}, which the installed server needs")
+  endif()
+  file(REAL_PATH "${found}" found)
+  install(FILES "${found}" DESTINATION ${private} RENAME ${library} COMPONENT gcc_runtime)
+endforeach()
 install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private}
         PRE_INCLUDE_REGEXES "libcaf_" "libfmt[.]" "libsimdjson[.]" "libsodium[.]" "libxxhash[.]"
                             "libcjose[.]" "libjansson[.]"
         PRE_EXCLUDE_REGEXES ".*")
-# All but the C library, which comes with its loader; libcurl is loaded when it is needed.
-set(given "ld-linux" "linux-vdso" "lib(c|m|pthread|dl|rt|resolv)[.]so")
+# All but GCC's runtime, and the C library, which comes with its loader; libcurl is loaded when it is needed.
+set(given "ld-linux" "linux-vdso" "lib(c|m|pthread|dl|rt|resolv|gcc_s|stdc[+][+])[.]so")
 install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private} COMPONENT portable EXCLUDE_FROM_ALL
         PRE_EXCLUDE_REGEXES ${given})
 list(JOIN given "\" \"" given_list)

@@ -1,7 +1,7 @@
 # Runs at install time, for the files that need no build: the tools for clusters, their data and the manual.
 # deploy/lib/faults/layout.py relies on these places.
 cmake_policy(PUSH)
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH tree)
 set(staged "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}") # only file(INSTALL) adds DESTDIR by itself

@@ -1,7 +1,10 @@
 # A node in an image, built from this tree:
 #   docker build -f deploy/Dockerfile -t troupe --build-arg COMMIT=$(git rev-parse HEAD) .
 #   docker run --rm -p 4222:4222 -p 127.0.0.1:8222:8222 troupe
-FROM debian:trixie AS build
+FROM gcc:16-trixie AS build
+RUN apt-get -qq update && apt-get -qq -y install --no-install-recommends python3-venv \
+    && python3 -m venv /opt/cmake && /opt/cmake/bin/pip install --quiet --no-cache-dir 'cmake==4.4.*' \
+    && ln -s /opt/cmake/bin/cmake /usr/local/bin/
 WORKDIR /src
 COPY deploy deploy
 RUN bash -c 'source deploy/lib/common.sh && install_packages build'
@@ -11,7 +14,8 @@ ARG COMMIT=
 RUN bash -c 'source deploy/lib/common.sh \
     && configure release -DTROUPE_TESTS=OFF -DTROUPE_BENCH=OFF -DTROUPE_WERROR=OFF -DTROUPE_COMMIT=$COMMIT \
     && build release troupe \
-    && strip --strip-debug build/release/troupe'
+    && cmake --install build/release --component gcc_runtime --prefix /out \
+    && strip --strip-debug build/release/troupe /out/lib/troupe/*'
 
 FROM debian:trixie-slim
 COPY deploy /tmp/deploy
@@ -20,6 +24,8 @@ RUN bash -c 'source /tmp/deploy/lib/common.sh && install_packages runtime' \
     && ln -s troupe /usr/local/bin/nats-server \
     && useradd --system --home-dir /data --create-home troupe
 COPY --from=build /src/build/release/troupe /usr/local/bin/troupe
+# GCC's runtime, which is newer than Debian's. The server's RPATH names this folder.
+COPY --from=build /out/lib/troupe /usr/local/lib/troupe
 COPY deploy/healthcheck /usr/local/bin/troupe-healthcheck
 USER troupe
 WORKDIR /data

@@ -34,6 +34,13 @@ while read -r -t 10 line <&3; do printf '%s\n' "$line"; [[ $line != PONG* ]] || 
 # What the node knows of the clients on it.
 CONNECTIONS = r"""exec 3<>/dev/tcp/127.0.0.1/8222; printf 'GET /connz?subs=1 HTTP/1.0\r\n\r\n' >&3; cat <&3"""
 
+# Removes the libstdc++ and libgcc_s of a newer GCC from where the loader looks.
+ONLY_DEBIANS_RUNTIME = r"""
+ldconfig -p | sed -n 's/.*lib\(stdc++\|gcc_s\)[.]so.* => //p' | grep -v '^\(/usr\)\?/lib' | sed 's/[.]so[.0-9]*$/.so*/' |
+  while read -r pattern; do rm -f $pattern; done
+ldconfig
+"""
+
 # Runs a program of the root folder $1, with $2 as its /mnt.
 ELSEWHERE = r"""set -e
 mount --bind "$2" "$1/mnt"
@@ -109,6 +116,7 @@ class Package(unittest.TestCase):
         machine = Machine(self, self.folder, os.environ.get("ROOT", "/"))
         # The libraries that the package brings are found there, and not because the server was built here.
         machine.run("bash", "-c", "rm -f /usr/lib/*/lib{caf_core,cjose,fmt,simdjson,sodium}.so.*")
+        machine.run("bash", "-e", "-c", ONLY_DEBIANS_RUNTIME)
         return machine
 
     def publish_and_read(self, machine: Machine) -> None:
@@ -167,6 +175,14 @@ class Package(unittest.TestCase):
                  if "python3" in subprocess.check_output(["dpkg-deb", "--field", self.folder + "/first.deb", field], text=True)]
         self.assertEqual(named, ["Recommends"])
 
+    def test_nothing_depends_on_the_compilers_folders(self) -> None:
+        tree = self.enterContext(tempfile.TemporaryDirectory(dir=self.folder))
+        subprocess.run(["dpkg-deb", "--extract", self.folder + "/first.deb", tree], check=True)
+        for path in (tree + "/usr/bin/troupe", *glob.glob(tree + "/usr/lib/troupe/**/*.so*", recursive=True)):
+            self.assertNotRegex(subprocess.check_output(["readelf", "--dynamic", path], text=True), r"PATH\).*\[(.*:)?/", path)
+        with open(tree + "/usr/share/doc/troupe/licences/gcc-runtime", encoding="utf-8") as f:
+            self.assertIn("GCC RUNTIME LIBRARY EXCEPTION", f.read())
+
     def run_tour(self, machine: Machine) -> None:
         """The installed README's commands as they stand, in one shell. The machine has its own ports."""
         readme = machine.run("cat", "/usr/share/doc/troupe/README.md").stdout
@@ -204,8 +220,12 @@ class Package(unittest.TestCase):
         if machine.run("test", "-d", TREE, check=False).returncode != 0:
             self.skipTest("the source lies on another file system")
         build = shlex.quote(os.path.dirname(server_binary()))
-        machine.run("bash", "-e", "-c", f"cd {shlex.quote(TREE)}; " + script.replace("build/release", build))
+        cmake = shlex.quote(os.path.dirname(shutil.which("cmake") or ""))
+        machine.run("bash", "-e", "-c", f"PATH={cmake}:$PATH; cd {shlex.quote(TREE)}; " + script.replace("build/release", build))
         self.assertIn("MSG hi 1 5\nhello\n", machine.run("bash", "-c", TALK).stdout)
+        loaded = machine.run("bash", "-c", "cat /proc/$(systemctl show --property=MainPID --value troupe)/maps").stdout
+        for library in ("libstdc++.so.6", "libgcc_s.so.1"):
+            self.assertIn(f"/usr/local/lib/troupe/{library}\n", loaded)
 
     def test_archive(self) -> None:
         machine = self.machine()
