@@ -4,13 +4,12 @@ get_filename_component(TROUPE_ARM64 ${CMAKE_CURRENT_LIST_DIR}/../../build/claims
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_CXX_COMPILER ${TROUPE_ARM64}/bin/g++)
 set(CMAKE_SYSROOT ${TROUPE_ARM64}/sysroot)
 set(CMAKE_CROSSCOMPILING_EMULATOR ${TROUPE_ARM64}/bin/emulate)
 
-# A cross compiler does not look for ld.mold in the PATH. The ABI notes are about g++ before 10.
-set(CMAKE_CXX_FLAGS_INIT "\"-B${TROUPE_ARM64}/bin\" -Wno-psabi")
+# The ABI notes are about g++ before 10.
+set(CMAKE_CXX_FLAGS_INIT -Wno-psabi)
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)

@@ -40,13 +40,34 @@ minutes() {
   echo $((($1 + useful - 1) / useful))
 }
 
+gcc_version=16 cmake_version=4.4
+
+# require_version COMMAND LEAST NAME VERSION-FLAG: ends the script unless the command prints at least that version.
+require_version() {
+  local found advice="Put a newer one first in PATH, or install it with deploy/toolchain (see docs/guides/install.md#build)"
+  # shellcheck disable=SC2086  # CXX may have arguments
+  found=$($1 "$4" 2>/dev/null | grep -m1 -oE '[0-9]+([.][0-9]+)*' | sed -n 1p) || true
+  [[ -n $found ]] || die "Troupe needs $3 $2 or later, and there is no $1. ${advice/a newer /}"
+  printf '%s\n' "$2" "$found" | sort --version-sort --check=quiet || die "Troupe needs $3 $2 or later, and $1 is $found. $advice"
+}
+
+# check_toolchain PRESET: only the preset release follows CXX. clang takes the standard library of the g++ in PATH.
+check_toolchain() {
+  local compiler=g++
+  if [[ $1 == release && ${CXX:-clang} != *clang* ]]; then compiler=$CXX; fi
+  require_version "$compiler" "$gcc_version" GCC -dumpversion
+  require_version cmake "$cmake_version" CMake --version
+}
+
 # configure PRESET [ARG...]: runs CMake when the folder is new or was configured with other ARGs.
 configure() {
   local preset=$1 dir=$root/build/$1
   shift
   if [[ -f $dir/build.ninja && $(cat "$dir/.configured" 2>/dev/null) == "$*" ]]; then return 0; fi
+  [[ -f $dir/build.ninja ]] || check_toolchain "$preset" # a configured folder keeps its compiler
   mkdir -p "$dir"
-  cmake --preset "$preset" "$@" >"$dir/configure.log" 2>&1 || {
+  # By itself CMake prefers c++, which may be another compiler than g++.
+  CXX=${CXX:-g++} cmake --preset "$preset" "$@" >"$dir/configure.log" 2>&1 || {
     cat "$dir/configure.log" >&2
     die "configuring preset $preset failed (log above)"
   }
@@ -57,7 +78,7 @@ configure() {
 huge_pages_library() {
   local code=$root/deploy/lib/huge_pages.c library=$root/build/huge_pages.so
   if ! grep -qsF '[madvise]' /sys/kernel/mm/transparent_hugepage/enabled || [[ $root == *[\ :]* ]]; then return 0; fi
-  if [[ $library -nt $code ]] || cc -shared -fPIC -o "$library" "$code"; then echo "$library"; fi
+  if [[ $library -nt $code ]] || ${CXX:-g++} -shared -fPIC -Wl,--as-needed -o "$library" -x c "$code"; then echo "$library"; fi
 }
 
 # drop_stale_headers PRESET: clang refuses a precompiled header after a package upgrade has changed one of its files.
@@ -65,7 +86,7 @@ huge_pages_library() {
 drop_stale_headers() {
   local header
   for header in "$root/build/$1"/*/CMakeFiles/prelude*.dir/*.pch; do
-    if [[ -f $header ]] && ! clang++-19 -cc1 -std=c++20 -verify-pch -x c++ "$header" 2>/dev/null; then rm "$header"; fi
+    if [[ -f $header ]] && ! clang++-22 -cc1 -std=c++23 -verify-pch -x c++ "$header" 2>/dev/null; then rm "$header"; fi
   done
 }
 

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(small NONE)
 option(TROUPE_WERROR "" OFF)
 add_custom_command(OUTPUT troupe VERBATIM
@@ -33,9 +33,9 @@ class Commands(unittest.TestCase):
         (self.tree / "deploy/lib/packages.sh").write_text("install_packages() { :; }\nhave_package() { false; }\n")
         (self.tree / "CMakeLists.txt").write_text(PROJECT)
 
-    def command(self, name: str, *args: str, passes: bool = True) -> str:
+    def command(self, name: str, *args: str, passes: bool = True, **variables: str) -> str:
         environment = {key: value for key, value in os.environ.items() if not key.startswith("TROUPE_")}
-        done = subprocess.run(["bash", self.tree / "deploy" / name, *args], env=environment, stdout=subprocess.PIPE,
+        done = subprocess.run(["bash", self.tree / "deploy" / name, *args], env=environment | variables, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode == 0, passes, done.stdout)
         return done.stdout
@@ -76,6 +76,31 @@ class Commands(unittest.TestCase):
         self.command("run", "--quick")
         (self.tree / "build/quick/troupe").write_text('#!/bin/sh\necho "$@"\n')
         self.assertEqual(self.command("run", "-js", "--quick", "-DV").splitlines()[-1], "-m 8222 -js -DV")
+
+    def fake(self, name: str, prints: str) -> str:
+        """Makes a command in a folder of its own, and returns a PATH in which that comes first."""
+        path = pathlib.Path(tempfile.mkdtemp(dir=self.tree), name)
+        path.write_text(f"#!/bin/sh\necho {prints}\n")
+        path.chmod(0o755)
+        return f"{path.parent}:{os.environ['PATH']}"
+
+    def test_an_old_or_missing_tool_is_named_before_anything_is_configured(self) -> None:
+        for variables, named in (({"PATH": self.fake("g++", "14"), "CXX": ""}, "GCC 16 or later, and g++ is 14."),
+                                 ({"PATH": self.fake("g++", "9.5.0"), "CXX": "clang++-22"}, "and g++ is 9.5.0."),
+                                 ({"PATH": self.fake("other", "15"), "CXX": "other"}, "and other is 15."),
+                                 ({"CXX": "no-such-g++"}, "and there is no no-such-g++."),
+                                 ({"PATH": self.fake("cmake", "cmake version 3.31.6")}, "CMake 4.4 or later, and cmake is 3.31.6.")):
+            for name in ("run", "test"):
+                with self.subTest(named=named, name=name):
+                    said = self.command(name, passes=False, **variables)
+                    self.assertIn(named, said)
+                    self.assertIn("deploy/toolchain", said)
+                    self.assertFalse((self.tree / "build/release").exists())
+
+    def test_cxx_may_name_a_newer_compiler_for_the_release_only(self) -> None:
+        path = self.fake("g++-17", "17").split(":")[0] + ":" + self.fake("g++", "14")
+        self.command("run", PATH=path, CXX="g++-17")
+        self.assertIn("and g++ is 14.", self.command("run", "--quick", passes=False, PATH=path, CXX="g++-17"))
 
     def test_the_summary_counts_repeated_step_downs(self) -> None:
         self.assertNotIn("step-down", self.command("test"))
