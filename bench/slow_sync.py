@@ -28,7 +28,7 @@ def _hold(parent: socket.socket, seconds: float) -> None:
     while True:
         timeout = max(0, held[0][0] - time.monotonic()) if held else None  # epoll would round it up to milliseconds
         if select.select([listener], [], [], timeout)[0] and (call := syscalls.receive(listener)):
-            if call.name != "pwritev2" or call.args[5] & (os.RWF_DSYNC | os.RWF_SYNC):
+            if call.name != "pwritev2" or call.args[5] & (syscalls.RWF_DSYNC | syscalls.RWF_SYNC):
                 held.append((time.monotonic() + seconds, call))
             else:
                 call.proceed()

@@ -1,6 +1,7 @@
 """Processes that outlive the command that started them. A signal goes to a process only after its identity is checked."""
 
 import contextlib
+import ctypes
 import os
 import signal
 import subprocess
@@ -14,6 +15,17 @@ from waiting import Timeout, wait_until
 from .text import Problem, plain
 
 TAIL_MAX = 4 << 20
+
+# A Python that was built against old kernel headers, as conda-forge's is, lacks these calls. x86-64 and arm64 share the numbers.
+_PIDFD_SEND_SIGNAL, _PIDFD_OPEN = 424, 434
+_libc = ctypes.CDLL(None, use_errno=True)
+
+
+def _system_call(*arguments: int) -> int:
+    result: int = _libc.syscall(*map(ctypes.c_long, arguments))
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
 
 
 def _boot() -> str:
@@ -50,13 +62,13 @@ class Process:
         """Whether the process was there to get it. The descriptor keeps the id from being given to another process
         between the check and the signal."""
         try:
-            descriptor = os.pidfd_open(self.pid)
+            descriptor = _system_call(_PIDFD_OPEN, self.pid, 0)
         except ProcessLookupError:
             return False
         try:
             if not self.alive():
                 return False
-            signal.pidfd_send_signal(descriptor, number)
+            _system_call(_PIDFD_SEND_SIGNAL, descriptor, number, 0, 0)
             return True
         except ProcessLookupError:
             return False

@@ -185,8 +185,8 @@ def extent(call: Call, end: int) -> tuple[int, int, bool]:
     if "writev" in call.name:
         size = sum(length for _, length in struct.iter_unpack("QQ", call.read(data, 16 * min(size, IOV_MAX))))
     options = options if call.name == "pwritev2" else 0
-    if flags & os.O_APPEND or options & os.RWF_APPEND:
+    if flags & os.O_APPEND or options & syscalls.RWF_APPEND:
         offset = end
     elif not call.name.startswith("p") or offset < 0:
         offset = position
-    return offset, size, bool(flags & os.O_DSYNC or options & (os.RWF_DSYNC | os.RWF_SYNC))
+    return offset, size, bool(flags & os.O_DSYNC or options & (syscalls.RWF_DSYNC | syscalls.RWF_SYNC))

@@ -27,6 +27,9 @@ _RECEIVE, _SEND, _CONTINUE = 0xC0502100, 0xC0182101, 1
 _NOTIFICATION = struct.Struct("QIIiIQ6q")
 _libc = ctypes.CDLL(None, use_errno=True)
 
+# The flags of pwritev2(2), which a Python that was built against old kernel headers lacks.
+RWF_DSYNC, RWF_SYNC, RWF_APPEND = 0x2, 0x4, 0x10
+
 NEEDS = "power cuts and full, slow, hanging or failing disks need seccomp notifications: Linux 5.19 or later on x86-64 or ARM64, in a sandbox that allows them"
 
 
