@@ -16,7 +16,7 @@ class TwoAccounts(NscCase):
         super().setUpClass()
         nsc = cls.nsc
         nsc("env", "-s", os.path.join(cls.home, "stores"))
-        nsc("add", "operator", "--generate-signing-key", "--sys", "--name", "OP")
+        nsc("add", "operator", "--alg", "ed25519", "--generate-signing-key", "--sys", "--name", "OP")
         nsc("edit", "operator", "--require-signing-keys")
         for account in ("A", "B"):
             nsc("add", "account", account)
@@ -133,7 +133,7 @@ class UrlResolver(NscCase):
     def test_operator_names_its_account_server(self):
         web = AccountServer({})
         self.addCleanup(web.close)
-        self.nsc("add", "operator", "--name", "OP", "--sys")
+        self.nsc("add", "operator", "--alg", "ed25519", "--name", "OP", "--sys")
         self.nsc("edit", "operator", "--account-jwt-server-url", web.url.rsplit("/accounts/", 1)[0])
         self.nsc("add", "account", "--name", "ACME")
         self.nsc("add", "user", "--account", "ACME", "--name", "bob")

@@ -38,7 +38,7 @@ class Manual(NscCase):
         self.shell(f"nsc push {arguments} -u {URL} --timeout 3")
 
     def first_account(self):
-        self.shell("nsc add operator --name ACME --sys --generate-signing-key")
+        self.shell("nsc add operator --name ACME --sys --generate-signing-key --alg ed25519")
         self.shell("nsc add account SHOP")
         self.shell("nsc add user --account SHOP alice")
         self.shell("nsc generate creds --account SHOP --name alice > alice.creds")
