@@ -50,7 +50,13 @@ class Moves(MigrationCase):
         self.make("DEAD", num_replicas=1)
         cases = {"QUEUE": ("workqueue", 1, {1, 3}), "EVENTS": ("interest", 2, {2}), "LOG": ("limits", 2, {2, 4})}
         for name, (retention, most, failing) in cases.items():
-            self.make(name, retention=retention)
+            if retention == "interest":
+                # nats-server drops the failed jobs at the front of a new one after 5 to 9 s, and of a changed one after 2 minutes.
+                self.make(name)
+                config = a.api(f"STREAM.INFO.{name}")["config"]
+                self.assertEqual(a.api(f"STREAM.UPDATE.{name}", {**config, "retention": retention})["config"]["retention"], retention)
+            else:
+                self.make(name, retention=retention)
             a.consumer("W", name, max_deliver=most)
             if name == "EVENTS":
                 a.consumer("FINE", name, max_deliver=most)
