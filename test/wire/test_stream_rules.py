@@ -42,16 +42,18 @@ class SlowWorker(ConsumerCase):
 
     def test_the_others_go_on_and_it_stays(self) -> None:
         self.stream(storage="memory")
-        for _ in range(200):
+        # A route takes 48 MiB, and its sockets more, until the reader's server asks for a pause.
+        batch = 900 if is_replicated() else 150
+        for _ in range(batch + 50):
             self.a.publish("s.a", "x" * 100_000)
         self.consumer(ack_wait=LONG)
         slow, fast = self.reader(rcvbuf=65536), self.reader()
-        slow.pull(batch=150)
+        slow.pull(batch=batch)
         self.await_waiting(1)
         for _ in range(10):
             fast.pull(batch=5).take(5)
         self.assertEqual(self.info()["num_waiting"], 1)
-        self.assertEqual({d.status for d in slow.take(150)}, {""})
+        self.assertEqual({d.status for d in slow.take(batch)}, {""})
 
 
 class Streams(ConsumerCase):
