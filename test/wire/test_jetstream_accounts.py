@@ -32,7 +32,7 @@ class Configured(AccountCase):
         self.assertEqual(creating(a, "X"), 10027)
         self.assertEqual([code(a.publish("F", "x" * 900)) for _ in range(3)], [None, None, 10002])
         info = a.api("INFO")
-        self.assertEqual([info[key] for key in ("storage", "reserved_memory", "streams")], [1862 * COPIES, 600, 2])
+        self.assertEqual([info[key] for key in ("storage", "reserved_memory", "streams")], [1862 * COPIES, 600 * COPIES, 2])
         a.api("STREAM.DELETE.F")
         wait_until(lambda: a.api("INFO")["storage"] == 0, "the space of the deleted stream")
 

@@ -99,11 +99,14 @@ void add_usage(jetstream_account_info& info, const usage_row& row) {
 }
 
 void add_stream(jetstream_account_info& info, const stream_config* config) {
-  const auto add = [config](account_usage& sum) {
+  const auto add = [config, &info](account_usage& sum) {
     ++sum.streams;
     if (config == nullptr) return;
+    // The limits of an account without tiers count each replica.
+    const std::int64_t copies =
+        info.tiers.empty() ? std::max<std::int64_t>(config->num_replicas, 1) : 1;
     (config->storage == storage_type::memory ? sum.reserved_memory : sum.reserved_storage) +=
-        as_bytes(config->max_bytes);
+        as_bytes(std::min(config->max_bytes, INT64_MAX / copies)) * as_bytes(copies);
   };
   add(info.usage);
   const auto tier = info.tiers.find(tier_of(config != nullptr ? config->num_replicas : 1));

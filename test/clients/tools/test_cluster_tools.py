@@ -175,7 +175,7 @@ class Alike(unittest.TestCase):
             "stream info S": "Alternates", "stream info M": "Replica: n1, current", "stream info LONE": "Leader: n1", "stream ls": "LONE",
             "stream report --leaders": "n0*, n1, n2", "stream find --replicas 3": "190 B", "consumer ls S": "│ C │",
             "consumer info S C": "Redelivered Messages: 1", "consumer info LONE D": "Leader: n1", "consumer report S --leaders": "n0*",
-            "account info": "609 B of Unlimited (98 KiB reserved)", CHECK_STREAM: "OK S",
+            "account info": "609 B of Unlimited (293 KiB reserved)", CHECK_STREAM: "OK S",
             "server check stream --stream M --peer-expect 3 --lag-critical 1": "OK M",
             "server check consumer --stream S --consumer C --unprocessed-critical 2": "CRITICAL", "server check jetstream": "OK JetStream"})
 
