@@ -1,5 +1,18 @@
 # Compiler settings that every target shares; ccache and a fast linker are
 # used when they are there and never required.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Troupe needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "Put a newer g++ first in PATH, and remove ${PROJECT_BINARY_DIR}")
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # The standard library of the release. By itself clang would take the one that Debian has.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
+  file(REAL_PATH ${gcc_folder} gcc_folder)
+  add_compile_options(--gcc-install-dir=${gcc_folder})
+  add_link_options(--gcc-install-dir=${gcc_folder})
+endif()
+
 find_program(CCACHE ccache)
 if(CCACHE)
   # ccache leaves out units with a precompiled header unless it is told this.
@@ -8,9 +21,10 @@ endif()
 
 find_program(MOLD mold)
 find_program(LLD ld.lld)
-if(MOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld="
-   AND (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1))
+if(MOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld=")
   add_link_options(-fuse-ld=mold)
+  # Debian 13's mold cannot read the linker script by which GCC adds libatomic. Nothing needs that library.
+  add_link_options($<$<CXX_COMPILER_ID:GNU>:-fno-link-libatomic>)
 elseif(LLD)
   add_link_options(-fuse-ld=lld)
 endif()
@@ -19,11 +33,6 @@ if(TROUPE_WERROR)
   add_compile_options(-Wall -Wextra -Werror)
 else()
   add_compile_options(-w) # the analyses for warnings take time
-endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
-  # False positives of g++ 12 to 14 in std::string::insert and operator+ (GCC bugs 105329, 105651).
-  add_compile_options(-Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict
-                      -Wno-array-bounds)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # For the largest units: g++ collects its garbage from 1 GB on at each quarter more, not at each doubling.
@@ -41,17 +50,13 @@ if(TROUPE_SANITIZE)
     add_compile_options(-fno-sanitize-recover=undefined)
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND TROUPE_SANITIZE MATCHES "^(address|thread)")
-    add_compile_options(-fsanitize-blacklist=${PROJECT_SOURCE_DIR}/cmake/unchecked.txt)
+    add_compile_options(-fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/cmake/unchecked.txt)
     add_compile_options(${TROUPE_QUICK_CLANG}) # each copy of an inlined function would have its checks again
     # The checks' tables are full of addresses, which each of thousands of starts would have to relocate.
     add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
     if(TROUPE_SANITIZE MATCHES "^address")
       add_compile_options(-fsanitize-address-outline-instrumentation)
     endif()
-    # What g++ defines by itself.
-    string(REGEX MATCH "^[a-z]+" kind ${TROUPE_SANITIZE})
-    string(TOUPPER ${kind} kind)
-    add_compile_definitions(__SANITIZE_${kind}__=1)
   endif()
 endif()
 if(TROUPE_FUZZ)

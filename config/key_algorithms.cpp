@@ -11,6 +11,7 @@ namespace {
 std::vector<signature_algorithm> operator_algorithms(const operator_options& options,
                                                      bool with_signing_keys) {
   std::vector<signature_algorithm> out;
+  out.reserve(options.trusted_keys.size());
   for (const std::string& key : options.trusted_keys)
     out.push_back(algorithm_of_key(key));
   for (const operator_claims& one : decode_operator_jwts(options.jwts)) {

@@ -48,8 +48,7 @@ std::string claimed_addresses(const websocket::http_request& request, std::strin
   // CloudFront always adds a port, and writes no brackets around an IPv6 address.
   list = header == cloudfront_header ? list.substr(0, list.rfind(':')) : without_ports(list);
   if (list.size() > max_address_bytes) list.replace(0, list.size() - max_address_bytes, "...");
-  std::ranges::replace_if(
-      list, [](char c) { return c < ' ' || c > '~'; }, '?');
+  std::ranges::replace_if(list, [](char c) { return c < ' ' || c > '~'; }, '?');
   for (size_t at = list.find("; "); at != list.npos; at = list.find("; ", at))
     list.erase(at + 1, 1); // that stands between the lists of two headers
   return list;

@@ -28,7 +28,7 @@ class program_file {
 public:
   program_file() {
     const int fd = ::open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
-    struct stat about {};
+    struct stat about{};
     if (fd >= 0 && ::fstat(fd, &about) == 0) {
       size_ = static_cast<size_t>(about.st_size);
       at_ = ::mmap(nullptr, size_, PROT_READ, MAP_PRIVATE, fd, 0);

@@ -150,7 +150,7 @@ bool create_extent_file(file_system& files, const std::string& directory,
 
 template <class Entry>
 result<void> write_extent_entry(file_system& files, const std::string& directory, size_t at,
-                                Entry stream_extent::*member, const Entry& entry,
+                                Entry stream_extent::* member, const Entry& entry,
                                 bool may_take_block) {
   const auto opened = files.open(extent_path(directory));
   if (opened)

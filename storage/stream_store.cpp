@@ -50,9 +50,9 @@ store_options completed(store_options options) {
 
 stream_store::stream_store(file_system& files, store_options options)
     : files_(std::make_shared<stream_files>(stream_files{
-        &files, options.directory, options.key, options.on_lost, options.synced,
-        std::clamp<uint64_t>(options.group_size, 1, max_group_members), options.on_read_failure,
-        options.cache, options.on_bad_index, life_, options.opener})),
+          &files, options.directory, options.key, options.on_lost, options.synced,
+          std::clamp<uint64_t>(options.group_size, 1, max_group_members), options.on_read_failure,
+          options.cache, options.on_bad_index, life_, options.opener})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() {

@@ -102,6 +102,7 @@ struct guarded_call {
   guard_verdict list_streams() const {
     if (rights.sees(any_token)) return {};
     std::vector<std::string> names;
+    names.reserve(rights.streams.size());
     for (const stream_grant& grant : rights.streams)
       names.push_back(grant.stream);
     return scoped(scope_value({}, names));

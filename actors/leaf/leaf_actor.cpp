@@ -24,8 +24,8 @@ constexpr link_id above_all_links{UINT64_MAX};
 leaf_actor::leaf_actor(caf::actor_config& cfg, leaf_parts parts)
     : pinned(cfg), parts_(std::move(parts)),
       listener_(parts_.listener, "Leafnode", std::bind_front(&leaf_actor::on_accepted, this)),
-      registry_(*parts_.node, parts_.links, parts_.rules, info_),
-      remotes_(parts_.links, links_), cluster_{parts_.node->cluster()->name, {}},
+      registry_(*parts_.node, parts_.links, parts_.rules, info_), remotes_(parts_.links, links_),
+      cluster_{parts_.node->cluster()->name, {}},
       timer_([](void* self, nanos now) { static_cast<leaf_actor*>(self)->on_timer(now); }, this) {
   set_down_handler([this](caf::down_msg& down) { on_down(down); });
 }

@@ -145,9 +145,9 @@ bool interest_core::comes_around(const member& from, std::string_view subject) c
   if (!from.origin || !subject.starts_with(loop_detection_prefix)) return false;
   const uint32_t id = find_filter(subject, {}, hash_of(subject, {}));
   return id != 0 && filters_[id].born < from.joined
-         && std::ranges::any_of(filters_[id].claims, [&](const claim& c) {
-              return c.by->owner != nullptr && c.by->origin != from.origin;
-            });
+         && std::ranges::any_of(
+             filters_[id].claims,
+             [&](const claim& c) { return c.by->owner != nullptr && c.by->origin != from.origin; });
 }
 
 void interest_core::change(member& who, const server_link& by, const peer_op& op, nanos now) {

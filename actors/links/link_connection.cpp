@@ -64,8 +64,7 @@ s2_writer::effort effort_of(compression_mode mode) {
 std::string logged_name(std::string_view name) {
   constexpr size_t longest = 300;
   std::string shown(name.substr(0, longest));
-  std::ranges::replace_if(
-      shown, [](unsigned char c) { return c < ' '; }, '?');
+  std::ranges::replace_if(shown, [](unsigned char c) { return c < ' '; }, '?');
   return shown;
 }
 

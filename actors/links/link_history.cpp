@@ -10,7 +10,7 @@ constexpr size_t longest_error = 256; // a peer's text
 
 } // namespace
 
-std::shared_ptr<link_history::record> link_history::entry(std::string record::*key,
+std::shared_ptr<link_history::record> link_history::entry(std::string record::* key,
                                                           std::string_view text) {
   const auto known =
       std::ranges::find_if(records_, [&](const auto& r) { return (*r).*key == text; });

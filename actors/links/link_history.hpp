@@ -52,7 +52,7 @@ private:
   };
 
   void name(open_link& l, std::string_view server_name);
-  std::shared_ptr<record> entry(std::string record::*key, std::string_view text);
+  std::shared_ptr<record> entry(std::string record::* key, std::string_view text);
 
   size_t most_;
   std::map<link_id, open_link> links_;

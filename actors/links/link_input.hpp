@@ -93,7 +93,8 @@ private:
     return reinterpret_cast<record*>(page->data());
   }
   static record* limit_of(const buffer_ref& page) {
-    return front_of(page) + page->capacity / sizeof(record);
+    const size_t records = page->capacity / sizeof(record);
+    return front_of(page) + records;
   }
   void add_page();
   void append_copy(peer_op op);

@@ -23,7 +23,7 @@ namespace {
 
 struct backup_entry {
   std::string name;
-  struct stat about {}; // of a link itself
+  struct stat about{}; // of a link itself
 };
 
 /// Returns the lock and the runs in the directory, and nothing if it cannot be listed.
@@ -74,8 +74,8 @@ bool may_user_write(const backup_user& user, int folder) {
 /// messages by placing a file there.
 result<struct stat> owner_of_shared(const std::string& directory, int folder,
                                     const std::vector<backup_entry>& entries, pid_t server) {
-  struct stat owner {};
-  struct stat process {};
+  struct stat owner{};
+  struct stat process{};
   ::stat(("/proc/" + std::to_string(server)).c_str(), &process);
   if (entries.empty() && process.st_uid != 0 && may_user_write(owner_of_file(process), folder))
     return process;
@@ -99,7 +99,7 @@ result<void> run_as_backup_owner(const std::string& directory, pid_t server,
   const std::filesystem::path existing = nearest_existing_folder(wanted);
   const int folder = ::open(existing.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
   const rollback close_folder([folder] { ::close(folder); });
-  struct stat owned {};
+  struct stat owned{};
   const bool is_root = ::geteuid() == 0 && ::fstat(folder, &owned) == 0;
   const std::vector<backup_entry> entries =
       is_root && existing == wanted ? backup_entries(directory) : std::vector<backup_entry>{};

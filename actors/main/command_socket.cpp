@@ -27,7 +27,7 @@ int command_socket() { return ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | 
 /// pid namespace in it.
 int at_command_address(int (*call)(int, const sockaddr*, socklen_t), int fd,
                        const std::string& command, pid_t server) {
-  struct stat space {};
+  struct stat space{};
   ::stat("/proc/self/ns/pid", &space);
   const std::string name =
       "troupe/" + command + "/" + std::to_string(space.st_ino) + "/" + std::to_string(server);

@@ -22,7 +22,7 @@ volatile std::sig_atomic_t migrate_was_interrupted = 0;
 /// The first signal lets the server give the stream back. A second one ends the command, and the
 /// server does the same when it misses it.
 void catch_first_interrupt() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = [](int) { migrate_was_interrupted = 1; };
   action.sa_flags = SA_RESETHAND | SA_RESTART;
   ::sigaction(SIGINT, &action, nullptr);

@@ -23,7 +23,7 @@ int give_tree(int parent, const char* name, uid_t user, gid_t group, int levels)
   if (levels == 0) return ELOOP;
   const int fd = ::openat(parent, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
   if (fd < 0) return errno;
-  struct stat about {};
+  struct stat about{};
   int failure = ::fstat(fd, &about) == 0 ? 0 : errno;
   const bool is_folder = S_ISDIR(about.st_mode);
   if (failure == 0 && about.st_uid == 0 && (is_folder || about.st_nlink == 1))
@@ -61,7 +61,7 @@ std::filesystem::path nearest_existing_folder(std::filesystem::path path) {
 
 store_owner::store_owner(const std::string& store_dir) {
   const std::filesystem::path existing = nearest_existing_folder(store_dir);
-  struct stat about {};
+  struct stat about{};
   if (::stat(existing.c_str(), &about) != 0) return;
   const auto missing = (std::filesystem::path{store_dir} / "troupe").lexically_relative(existing);
   top_ = (existing / *missing.begin()).string();

@@ -37,6 +37,7 @@ void add_list_detail(std::string& details, std::string_view name,
 void describe_request(std::string& out, const stream_config& config) {
   add_list_detail(out, "subjects", config.subjects);
   std::vector<std::string> origins;
+  origins.reserve(config.sources.size());
   for (const stream_source& source : config.sources)
     origins.push_back(source.name);
   add_list_detail(out, "sources", origins);

@@ -43,10 +43,10 @@ int listen_at(const sockaddr* at, socklen_t bytes, listening when, listening_soc
   return 0;
 }
 
-const addrinfo& preferred(const addrinfo& first) {
-  for (const addrinfo* one = &first; one; one = one->ai_next)
+const addrinfo& preferred(const addrinfo* first) {
+  for (const addrinfo* one = first; one; one = one->ai_next)
     if (one->ai_family == AF_INET) return *one;
-  return first;
+  return *first;
 }
 
 } // namespace
@@ -97,7 +97,7 @@ result<listening_socket> listen_tcp(const std::string& host, int port, listening
   if (rc != 0)
     return error{errc::unavailable, "listen tcp: lookup " + host + ": " + lookup_error_text(rc)};
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> guard(found, ::freeaddrinfo);
-  const addrinfo& at = preferred(*found);
+  const addrinfo& at = preferred(found);
   if (const int cause = listen_at(at.ai_addr, at.ai_addrlen, when, out))
     return bind_error(host, wanted, cause);
   return out;

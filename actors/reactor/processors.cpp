@@ -85,7 +85,7 @@ std::uint64_t cgroup_memory(const std::string& memberships, const std::string& r
 }
 
 std::uint64_t usable_memory() {
-  struct sysinfo machine {};
+  struct sysinfo machine{};
   const std::uint64_t allowed = cgroup_memory();
   if (::sysinfo(&machine) != 0) return allowed;
   const std::uint64_t all = std::uint64_t{machine.totalram} * machine.mem_unit;

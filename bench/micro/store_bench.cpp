@@ -62,6 +62,7 @@ struct stream {
 
 std::vector<std::string> some_subjects(int64_t count) {
   std::vector<std::string> subjects;
+  subjects.reserve(static_cast<size_t>(count));
   for (int64_t i = 0; i < count; ++i)
     subjects.push_back("orders." + std::to_string(i * 7919 % count));
   return subjects;

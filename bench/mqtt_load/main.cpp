@@ -139,11 +139,12 @@ int main(int count, char** arguments) try {
                                  std::string_view(arguments[6]) == "clean"));
     if (i >= publishers) all.back().ask(packet_type::subscribe, subscription);
   }
-  std::cout << "ready" << std::endl;
+  std::cout << "ready\n" << std::flush;
   std::cin.get();
   std::cout << run(all, publishers, qos,
                    load_clock::now() + std::chrono::seconds(std::stol(arguments[5])))
-            << std::endl;
+            << '\n'
+            << std::flush;
   std::cin.ignore(2); // the connections stay until the server's time has been read
 } catch (const std::exception& e) {
   std::cerr << e.what() << '\n';

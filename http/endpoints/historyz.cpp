@@ -20,7 +20,7 @@ double rise_per_second(std::uint64_t from, std::uint64_t to, std::chrono::durati
 }
 
 void write_node_sample(json_writer& w, const node_sample& now, const node_sample& before) {
-  const auto rate = [&](const char* name, std::uint64_t node_sample::*count) {
+  const auto rate = [&](const char* name, std::uint64_t node_sample::* count) {
     w.member(name, rise_per_second(before.*count, now.*count, now.at - before.at));
   };
   w.begin_object();

@@ -90,7 +90,7 @@ void write_mqtt_metrics(metrics_writer& w, const std::vector<observe::mqtt_accou
   for (const observe::mqtt_account& one : shown)
     if (one.retained_bytes > 0) w.sample({{"account", one.name}}, one.retained_bytes);
   const auto of_stores = [&](std::string_view name, std::string_view help,
-                             uint64_t observe::mqtt_store_figures::*figure) {
+                             uint64_t observe::mqtt_store_figures::* figure) {
     w.family(name, metric_type::gauge, help);
     for (const observe::mqtt_account& one : shown)
       if (one.store) w.sample({{"account", one.name}}, (*one.store).*figure);

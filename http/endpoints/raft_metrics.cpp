@@ -48,7 +48,7 @@ void write_raft_peers(metrics_writer& w, const observe::meta_snapshot& meta,
       if (!peer.current) ++sum.behind;
     }
   }
-  const auto gauge = [&](const char* name, const char* help, auto figures::*member) {
+  const auto gauge = [&](const char* name, const char* help, auto figures::* member) {
     w.family(name, metric_type::gauge, help);
     for (const auto& [peer, sum] : peers)
       w.sample({{"peer", peer}}, static_cast<uint64_t>(sum.*member));

@@ -107,7 +107,7 @@ std::vector<job_series> job_series_of(const observe::jetstream_snapshot& all) {
 void write_job_metrics(metrics_writer& w, std::span<const job_series> all) {
   using jobs = observe::job_snapshot;
   const auto family = [&](const char* name, metric_type type, const char* help,
-                          uint64_t jobs::*member) {
+                          uint64_t jobs::* member) {
     w.family(name, type, help);
     for (const job_series& one : all)
       w.sample({{"account", one.account}, {"stream", one.stream}, {"consumer", one.consumer}},

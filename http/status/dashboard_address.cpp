@@ -13,9 +13,12 @@ namespace troupe::http {
 namespace {
 
 bool is_plain_url_part(std::string_view part, std::string_view marks) {
-  return !part.empty() && part.size() < 256 && std::ranges::all_of(part, [&](char c) {
-    return is_letter(c) || is_digit(c) || marks.find(c) != std::string_view::npos;
-  });
+  return !part.empty() && part.size() < 256
+         && std::ranges::all_of(
+             part,
+             [&](char c) {
+               return is_letter(c) || is_digit(c) || marks.find(c) != std::string_view::npos;
+             });
 }
 
 } // namespace

@@ -108,7 +108,7 @@ private:
   }
 
   /// Says of the findings from `first` on what they concern.
-  void attribute(size_t first, std::string problem::*field, const std::string& name) {
+  void attribute(size_t first, std::string problem::* field, const std::string& name) {
     for (size_t i = first; i < found_.size(); ++i)
       found_[i].*field = name;
   }

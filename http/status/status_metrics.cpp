@@ -106,7 +106,7 @@ void write_link_metrics(metrics_writer& w, std::span<const link_state> links) {
       w.sample({{"kind", l.kind}, {"peer", l.peer}, {"account", l.account}}, value(l));
   };
   const auto family = [&](std::string_view name, metric_type type, const char* help,
-                          uint64_t link_state::*member) {
+                          uint64_t link_state::* member) {
     w.family(name, type, help, name.ends_with("_bytes") ? "bytes" : "");
     samples([&](const link_state& l) { return l.*member; });
   };

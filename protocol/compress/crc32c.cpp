@@ -71,7 +71,6 @@ TROUPE_CRC_TARGET inline uint32_t crc_of_byte(uint32_t sum, uint8_t byte) {
 
 bool has_crc_instruction() { return (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
 
-// Assembly, because clang 14 declares the intrinsics only if the whole file may use them.
 TROUPE_CRC_TARGET inline uint64_t crc_of_word(uint64_t sum, const char* at) {
   asm("crc32cx %w0, %w0, %x1" : "+r"(sum) : "r"(load_word<uint64_t>(at)));
   return sum;

@@ -23,20 +23,20 @@ struct header_row {
   void (*set)(publish_headers& h, std::string_view value);
 };
 
-template <optional_text schedule_headers::*Member>
+template <optional_text schedule_headers::* Member>
 void set_schedule(publish_headers& h, std::string_view value) {
   h.schedule.*Member = value;
 }
-template <optional_text batch_headers::*Member>
+template <optional_text batch_headers::* Member>
 void set_batch(publish_headers& h, std::string_view value) {
   h.batch.*Member = value;
 }
-template <std::string_view publish_headers::*Member>
+template <std::string_view publish_headers::* Member>
 void set_text(publish_headers& h, std::string_view value) {
   h.*Member = value;
 }
 /// An empty one counts as none.
-template <std::optional<uint64_t> publish_headers::*Member>
+template <std::optional<uint64_t> publish_headers::* Member>
 void set_sequence(publish_headers& h, std::string_view value) {
   if (!value.empty()) h.*Member = parse_sequence_text(value);
 }

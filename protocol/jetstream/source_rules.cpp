@@ -256,7 +256,7 @@ bool takes_from(const std::vector<std::string>& subjects, const std::string& fil
 /// were.
 refusal check_cycles(const stream_config& config, const stream_rules_context& context,
                      comparison_budget& budget) {
-  const api_error cycle = make_api_error(api_errc::stream_invalid_config, "detected cycle");
+  api_error cycle = make_api_error(api_errc::stream_invalid_config, "detected cycle");
   constexpr size_t comparisons_of_lookup = 4;
   std::deque<const stream_config*> to_visit{&config};
   std::set<std::string_view> visited;

@@ -117,8 +117,8 @@ constexpr std::string_view go_integer() {
 }
 
 template <std::integral T>
-requires(!std::same_as<T, bool>) void decode(json_decoder& d, T& out,
-                                             std::string_view go_type = go_integer<T>()) {
+  requires(!std::same_as<T, bool>)
+void decode(json_decoder& d, T& out, std::string_view go_type = go_integer<T>()) {
   const char first = d.peek();
   if (first != '-' && (first < '0' || first > '9'))
     return d.take_null() ? void() : d.refuse_value(go_type);

@@ -25,7 +25,8 @@ bool read_json(const simdjson::dom::element& value, std::string& out);
 bool read_json(const simdjson::dom::element& value, std::vector<std::string>& out);
 
 template <std::integral T>
-requires(!std::same_as<T, bool>) bool read_json(const simdjson::dom::element& value, T& out) {
+  requires(!std::same_as<T, bool>)
+bool read_json(const simdjson::dom::element& value, T& out) {
   int64_t n = 0;
   if (value.get(n) != simdjson::SUCCESS || !std::in_range<T>(n)) return false;
   out = static_cast<T>(n);

@@ -35,9 +35,7 @@ template <class T>
 struct json_record;
 
 template <class T>
-concept recorded = requires {
-  json_record<T>::fields;
-};
+concept recorded = requires { json_record<T>::fields; };
 
 template <class T>
 struct record_field {
@@ -113,9 +111,7 @@ constexpr record_field<T> make_field(std::string_view name, std::string_view go_
 }
 
 template <class T>
-constexpr bool embeds = requires {
-  json_record<T>::embedded;
-};
+constexpr bool embeds = requires { json_record<T>::embedded; };
 
 constexpr uint64_t bit_of_length(std::string_view name) {
   return uint64_t{1} << (name.size() % 64);
@@ -221,9 +217,7 @@ inline std::string can_not_unmarshal(std::string_view raw) {
 }
 
 template <class E>
-concept worded = requires {
-  json_words<E>::words;
-};
+concept worded = requires { json_words<E>::words; };
 
 template <worded E>
 void decode(json_decoder& d, E& out) {

@@ -242,6 +242,7 @@ result<void> stream_restore::finish() {
     return bad_backup("backup was truncated");
   if (auto ok = finish_messages(); !ok) return ok;
   std::vector<stored_consumer> consumers;
+  consumers.reserve(consumers_.size());
   for (auto& [name, consumer] : consumers_)
     consumers.push_back(std::move(consumer));
   if (!source_positions_.empty())

@@ -177,8 +177,8 @@ public:
   }
 
   bool has_reserved(uint64_t size) override {
-    struct statfs volume {};
-    struct stat about {};
+    struct statfs volume{};
+    struct stat about{};
     return ::fstatfs(own_.fd, &volume) == 0
            && (volume.f_type == EXT4_SUPER_MAGIC || volume.f_type == XFS_SUPER_MAGIC)
            && ::fstat(own_.fd, &about) == 0
@@ -194,7 +194,7 @@ public:
   }
 
   result<uint64_t> size() override {
-    struct stat about {};
+    struct stat about{};
     if (::fstat(own_.fd, &about) != 0) return failure("looking at", path_);
     return static_cast<uint64_t>(about.st_size);
   }
@@ -211,7 +211,7 @@ private:
 
   read_cache::file_id id() {
     std::call_once(has_id_, [this] {
-      struct stat about {};
+      struct stat about{};
       ::fstat(own_.fd, &about);
       id_ = {about.st_dev, about.st_ino};
     });
@@ -219,7 +219,7 @@ private:
   }
 
   bool is_in_memory() const {
-    struct statfs about {};
+    struct statfs about{};
     return ::fstatfs(own_.fd, &about) == 0
            && (about.f_type == TMPFS_MAGIC || about.f_type == RAMFS_MAGIC);
   }
@@ -294,7 +294,7 @@ result<std::vector<directory_entry>> list_and_close(DIR* opened, const std::stri
   while (const dirent* entry = ::readdir(opened)) {
     const std::string name = entry->d_name;
     if (name == "." || name == "..") continue;
-    struct stat about {};
+    struct stat about{};
     const bool known = ::fstatat(::dirfd(opened), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0;
     note_progress();
     entries.push_back({name, known && S_ISDIR(about.st_mode)});
@@ -337,7 +337,7 @@ result<std::shared_ptr<file>> posix_file_system::open(const std::string& path) {
 }
 
 void posix_file_system::allow_cached_opens(const std::string& directory) {
-  struct statfs about {};
+  struct statfs about{};
   if (::statfs(directory.c_str(), &about) != 0) return;
   const auto kind = static_cast<uint32_t>(about.f_type);
   is_local_ = kind == EXT4_SUPER_MAGIC || kind == XFS_SUPER_MAGIC || kind == BTRFS_SUPER_MAGIC
@@ -379,7 +379,7 @@ result<void> posix_file_system::make_directory(const std::string& path) {
     return sync_directory(parent == 0 ? "/" : path.substr(0, parent));
   }
   if (errno == EEXIST) {
-    struct stat about {};
+    struct stat about{};
     if (::stat(path.c_str(), &about) == 0 && S_ISDIR(about.st_mode)) return {};
     return failure("creating", path, EEXIST);
   }
@@ -399,7 +399,7 @@ result<void> posix_file_system::sync_directory(const std::string& path) {
 }
 
 uint64_t posix_file_system::free_bytes(const std::string& directory) {
-  struct statfs about {};
+  struct statfs about{};
   if (::statfs(directory.c_str(), &about) != 0 || about.f_blocks == 0) return UINT64_MAX;
   const uint64_t blocks = ::geteuid() == 0 ? about.f_bfree : about.f_bavail;
   return blocks * static_cast<uint64_t>(about.f_frsize);

@@ -1,6 +1,7 @@
 #include "storage/index/subject_merge.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -16,7 +17,7 @@ constexpr size_t short_rest = 16;
 /// The first column that differs (later ones sort first), its bytes, and how many it has.
 uint64_t offset_value_code(const subject_cursor& of, size_t shared) {
   const uint64_t column = shared / column_bytes, at = column * column_bytes;
-  const uint64_t bytes = __builtin_bswap64(format::get<uint64_t>(&of.buffer[at])) >> 24;
+  const uint64_t bytes = std::byteswap(format::get<uint64_t>(&of.buffer[at])) >> 24;
   return (0x7fff - column) << 48 | bytes << 8 | std::min(column_bytes, of.subject.size() - at);
 }
 

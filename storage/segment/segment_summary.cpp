@@ -179,7 +179,7 @@ private:
     for (const subject_run& run : runs_) {
       uint64_t key = 0;
       name_of(run).copy(reinterpret_cast<char*>(&key), sizeof key, shared);
-      all.push_back({__builtin_bswap64(key), &run});
+      all.push_back({std::byteswap(key), &run});
     }
     std::sort(all.begin(), all.end(), [this](const sorted_run& a, const sorted_run& b) {
       if (a.key != b.key) return a.key < b.key;

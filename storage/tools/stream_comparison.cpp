@@ -36,8 +36,8 @@ struct consumer_debt {
 
   /// The log forgets deliveries behind the stream's end, and replicas differ in their times.
   consumer_debt(const consumer_state& state, const stream_store& store)
-      : delivered(
-          std::min(std::max(state.delivered.stream, state.ack_floor.stream), store.totals().last)) {
+      : delivered(std::min(std::max(state.delivered.stream, state.ack_floor.stream),
+                           store.totals().last)) {
     for (const pending_message& message : state.pending)
       if (store.contains(message.stream)) pending.push_back(message.stream);
   }

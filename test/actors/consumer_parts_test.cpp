@@ -41,13 +41,8 @@ TEST_CASE("read turns: acks and deliveries share the disk") {
   read_turns turns;
   const auto run = [&turns](outcome of_acks, outcome of_deliveries) {
     return value(turns
-                     .run(
-                         [=] {
-                           return delivery_step{of_acks, stream_seq{1}};
-                         },
-                         [=] {
-                           return delivery_step{of_deliveries, stream_seq{2}};
-                         })
+                     .run([=] { return delivery_step{of_acks, stream_seq{1}}; },
+                          [=] { return delivery_step{of_deliveries, stream_seq{2}}; })
                      .sequence);
   };
   for (const uint64_t expected : {1U, 2U, 1U, 2U}) {

@@ -119,9 +119,8 @@ TEST_CASE("shared interest: no writer waits while a reader builds its result",
   all.commit(1, {{"a", "workers", 2}});
   std::future<void> writer;
   shard.on_first_match([&] { // between the walk of the table and the result
-    writer = std::async(std::launch::async, [&] {
-      all.commit(1, {{"a", "workers", 0}, {"a", "another", 5}});
-    });
+    writer = std::async(std::launch::async,
+                        [&] { all.commit(1, {{"a", "workers", 0}, {"a", "another", 5}}); });
     CHECK(writer.wait_for(std::chrono::seconds{30}) == std::future_status::ready);
   });
   const match_result& found = shard.match("a");

@@ -97,8 +97,7 @@ struct stream_fixture {
   }
 
   /// Headers and body of each answer. Calls `between` after each step but the last.
-  texts ask(
-      api_call call, const std::string& body, const std::function<void()>& between = [] {}) {
+  texts ask(api_call call, const std::string& body, const std::function<void()>& between = [] {}) {
     struct sink final : answer_sink {
       void answer(std::string_view headers, std::string_view text, stream_seq) override {
         all.push_back(std::string(headers).append(text));

@@ -26,13 +26,13 @@ namespace {
 struct paging_stream final : stream_port, consumer_listener, delivery_sink {
   paging_stream(const std::function<void(stream_config&)>& change, std::function<bool()> withholds)
       : f(
-          [&](stream_config& config) {
-            config.storage = storage_type::file;
-            config.allow_rollup_hdrs = false;
-            config.max_consumers = 100;
-            change(config);
-          },
-          1, std::move(withholds)) {
+            [&](stream_config& config) {
+              config.storage = storage_type::file;
+              config.allow_rollup_hdrs = false;
+              config.max_consumers = 100;
+              change(config);
+            },
+            1, std::move(withholds)) {
     f.files.is_cached = true;
     set.emplace(*f.core, nullptr, consumer_settings{"S", "", "hash"}, *this, *this);
   }

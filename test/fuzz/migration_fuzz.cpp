@@ -66,7 +66,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   traffic_core core;
   const auto order = decode_fields<desk_order>(bytes);
-  core.watch(order ? order->streams : std::vector<moving_stream>{{"S", {"s.>"}, {}}});
+  const std::vector<moving_stream> one_stream{{"S", {"s.>"}, {}}};
+  core.watch(order ? order->streams : one_stream);
   const std::string_view subject = bytes.substr(0, bytes.find(' '));
   core.note({subject, "inbox", bytes.substr(std::min(subject.size() + 1, size))}, {});
   for (const traffic_core::wake_up& one : core.wake_readers({}))

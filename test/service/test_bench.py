@@ -95,8 +95,10 @@ class Gates(unittest.TestCase):
     def test_core_messages_cost_the_recorded_instructions(self):
         cache = pathlib.Path(server_binary()).with_name("CMakeCache.txt")
         settings = cache.read_text() if cache.exists() else ""
-        if "\nCMAKE_CXX_FLAGS:STRING=\n" not in settings or "gcc-ar-12\n" not in settings:
-            self.skipTest("the values are those of g++ 12 without further flags")
+        compiler = "".join(one.read_text() for one in cache.parent.glob("CMakeFiles/*/CMakeCXXCompiler.cmake"))
+        is_gcc_16 = 'CMAKE_CXX_COMPILER_ID "GNU"' in compiler and 'CMAKE_CXX_COMPILER_VERSION "16.' in compiler
+        if "\nCMAKE_CXX_FLAGS:STRING=\n" not in settings or not is_gcc_16:
+            self.skipTest("the gate is for GCC 16 without further flags")
         done = python("instructions", server_binary(), "--messages", "40000")
         if "lacks values" in done.stderr:
             self.skipTest(done.stderr)

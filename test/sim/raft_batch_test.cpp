@@ -11,7 +11,7 @@ namespace {
 struct busy_group : toy_group {
   explicit busy_group(bool is_short = true)
       : toy_group(
-          {.delay = 50us, .sync = 400us, .least_sync = 400us, .is_short_of_cpu = is_short}) {
+            {.delay = 50us, .sync = 400us, .least_sync = 400us, .is_short_of_cpu = is_short}) {
     start_voters();
     passes = [this](unsigned, unsigned to, const raft_message& message) {
       const auto* append = std::get_if<append_request>(&message.body);

@@ -18,7 +18,8 @@ using run_list = std::vector<uint64_t>;
 
 /// Run n adds message n to a stream that keeps three.
 result<void> add_run(const backup_set& set, uint64_t run, bool has_failure = false) {
-  auto manifest = run == 1 ? backup_manifest{1, {}, {{"A", "S", "{}"}}, {}} : set.read(run - 1);
+  const backup_manifest first{1, {}, {{"A", "S", "{}"}}, {}};
+  auto manifest = run == 1 ? first : set.read(run - 1);
   if (auto ok = manifest ? set.begin(run) : manifest.error(); !ok) return ok;
   saved_stream& stream = manifest->streams[0];
   stream_state state;

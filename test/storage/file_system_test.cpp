@@ -150,7 +150,7 @@ TEST_CASE("file system: folders and files are only for their owner") {
   posix_file_system files;
   REQUIRE(files.make_directory(folder.path + "/d"));
   REQUIRE(files.create(folder.path + "/d/f"));
-  struct stat about {};
+  struct stat about{};
   REQUIRE(::stat((folder.path + "/d").c_str(), &about) == 0);
   CHECK((about.st_mode & 0777) == 0700);
   REQUIRE(::stat((folder.path + "/d/f").c_str(), &about) == 0);

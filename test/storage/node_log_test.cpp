@@ -291,9 +291,8 @@ TEST_CASE("node_log: on a short volume it keeps only what is needed, also under 
   log_driver node;
   node.options.part_bytes = 16 << 10;
   node.options.parts_kept = 100;
-  node.options.volume = std::make_shared<volume_gauge>([&] {
-    return volume_gauge::reading{free, 0};
-  });
+  node.options.volume =
+      std::make_shared<volume_gauge>([&] { return volume_gauge::reading{free, 0}; });
   node.open();
   const auto used_after_load = [&] {
     for (int i = 0; i < 100; ++i)

@@ -47,9 +47,8 @@ struct member {
 class group {
 public:
   group(uint64_t seed, path_counts& counts)
-      : random_(seed), counts_(counts),
-        consumers_(unused_, seed), members_{member{3 * seed}, member{3 * seed + 1},
-                                            member{3 * seed + 2}} {
+      : random_(seed), counts_(counts), consumers_(unused_, seed),
+        members_{member{3 * seed}, member{3 * seed + 1}, member{3 * seed + 2}} {
     if (seed % 3 == 0) leader().replica.options.first = stream_seq{uint64_t{1} << 40};
     if (seed % 6 == 1) leader().replica.options.first = stream_seq{INT64_MAX};
     for (member& one : members_)

@@ -143,7 +143,9 @@ TEST_CASE("store directory: a crash at any call leaves whole streams") {
     CAPTURE(stop);
     troupe::storage::test::faulty_file_system files{stop};
     uint64_t kept = 0;
-    { kept = open(files)->create("A", "KEPT", "{}", 1)->id; }
+    {
+      kept = open(files)->create("A", "KEPT", "{}", 1)->id;
+    }
     const uint64_t before = files.calls();
     files.stop_after = before + stop;
     bool created = false, updated = false, removed = false;

@@ -17,14 +17,14 @@ import tree
 from rules import Rules
 from stamps import Stamps, closure
 
-COMMAND = ["clang++", "-std=c++20", "-w", f"-I{tree.ROOT}"]
+COMMAND = ["clang++-22", *tree.clang_options(), "-w", f"-I{tree.ROOT}"]
 AS_MODULES = ["-fmodules", "-fno-implicit-module-maps", "-Xclang", "-fmodules-local-submodule-visibility",
               "-fmodule-name=all", "-Xclang", "-emit-module", "-ferror-limit=0", "-ftemplate-backtrace-limit=0", "-xc++", "-c"]
 # Headers of libraries that are modules too; any other is read again by each module that includes it. Those of `bits`
 # cannot be read twice, and the two of CAF do not stand alone.
 LIBRARY_MODULE = re.compile(
-    r"/c\+\+/\d+/(?!cassert)[a-z_]+$|/simdjson\.h$|/catch2/|/caf/(?!detail/atom_val|interface_mismatch)"
-    r"|/c\+\+/\d+/bits/(chrono|cpp_type_traits|invoke|iterator_concepts|move|ptr_traits|ranges_(algobase|base|cmp|util)"
+    r"/c\+\+/(\d+/)?(?!cassert)[a-z_]+$|/simdjson\.h$|/catch2/|/caf/(?!detail/atom_val|interface_mismatch)"
+    r"|/c\+\+/(\d+/)?bits/(chrono|cpp_type_traits|invoke|iterator_concepts|move|ptr_traits|ranges_(algobase|base|cmp|util)"
     r"|stl_(algobase|iterator|iterator_base_types|pair)|utility)\.h$")
 
 
@@ -72,8 +72,8 @@ def complaints(headers: list[str]) -> list[str]:
 class Headers(Rules):
     def setUp(self):
         if not shutil.which(COMMAND[0]):
-            print("skipped: no clang++", flush=True)
-            self.skipTest("no clang++")
+            print(f"skipped: no {COMMAND[0]}", flush=True)
+            self.skipTest(f"no {COMMAND[0]}")
 
     def test_each_header_compiles_alone(self):
         stamps = Stamps("headers")

@@ -1,6 +1,6 @@
 """Linters and type checkers over the files that were added since the first release; older ones stay as they are.
 
-clang-format and clang-tidy are Debian 12's: other versions judge otherwise, and are skipped. ruff and mypy are
+clang-format and clang-tidy are those of clang 22: other versions judge otherwise, and are skipped. ruff and mypy are
 installed as lint_requirements.txt has them. `test_lint.py --mend` lets clang-format write the files.
 """
 
@@ -23,7 +23,7 @@ sys.path.insert(0, str(tree.ROOT / "test" / "wire"))
 from harness import toolbox  # noqa: E402
 
 FIRST_RELEASE = "be077c4"
-CLANG = "14"
+CLANG = "22"
 REQUIREMENTS = pathlib.Path(__file__).with_name("lint_requirements.txt")
 # The first three read only a unit's own text, which is a list of includes; the sanitizers look for the analyzer's faults.
 # The code has no assert.
@@ -113,7 +113,7 @@ class Lint(Rules):
             with tempfile.NamedTemporaryFile("w", suffix=".cpp") as unit:
                 unit.writelines(f'#include "{f}"\n' for f in sources)
                 unit.flush()
-                done = run(tool, *options, unit.name, "--", "-std=c++20", "-I.")
+                done = run(tool, *options, unit.name, "--", *tree.clang_options(), "-I.")
             if done.returncode:
                 return f"{folder}:\n{done.stdout}"
             stamp.touch()
@@ -124,16 +124,19 @@ class Lint(Rules):
 
     def test_ruff(self) -> None:
         if python():
-            self.judge(packaged("ruff"), "check", "--isolated", "--no-cache",
+            # The Debian package installs the tools of deploy/ for Debian 12's Python.
+            shipped = 'per-file-target-version={"deploy/{cluster,faults,rolling-upgrade,lib/**}"="py311"}'
+            self.judge(packaged("ruff"), "check", "--isolated", "--no-cache", "--target-version=py315", "--config", shipped,
                        "--select=E,F,W,B,ANN", "--ignore=E501,ANN401", "--per-file-ignores=test/**:ANN", *python())
 
     def test_mypy(self) -> None:
         cache = self.enterContext(tempfile.TemporaryDirectory())  # most of a run's time is the standard library
         for path in python():
             if not path.startswith("test/"):
+                is_shipped = re.match(r"deploy/(cluster|faults|rolling-upgrade|lib/)", path)
                 with self.subTest(path):
                     self.judge(packaged("mypy"), "--strict", "--follow-imports=silent", "--ignore-missing-imports",
-                               "--cache-dir=" + cache, path)
+                               "--python-version=" + ("3.11" if is_shipped else "3.15"), "--cache-dir=" + cache, path)
 
 
 if __name__ == "__main__":

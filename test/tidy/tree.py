@@ -7,6 +7,7 @@ import functools
 import os
 import pathlib
 import re
+import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -82,3 +83,9 @@ _TEST_CASE = re.compile(r'\b(?:TEST_CASE|TEST_CASE_METHOD|TEMPLATE_TEST_CASE|SCE
 def test_cases(path):
     """Names of the Catch2 test cases of a file."""
     return ["".join(re.findall(r'"((?:\\.|[^"\\])*)"', literals)) for literals in _TEST_CASE.findall(read(path))]
+
+
+def clang_options() -> list[str]:
+    """Returns the options that give clang the release's language and standard library."""
+    libgcc = subprocess.run(["g++", "-print-libgcc-file-name"], check=True, capture_output=True, text=True).stdout.strip()
+    return ["-std=c++23", f"--gcc-install-dir={pathlib.Path(libgcc).resolve().parent}"]

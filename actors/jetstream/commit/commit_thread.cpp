@@ -29,8 +29,7 @@ commit_thread::commit_thread(storage::journal& journal, storage::disk_reserve& r
                              const space_meter& space, std::size_t most_lanes)
     : journal_(journal), reserve_(reserve), space_(space), chores_(journal, reserve, space),
       most_lanes_(most_lanes),
-      loop_(
-          "commit", [this] { return step(); }, chores_.next_due().time_since_epoch()) {}
+      loop_("commit", [this] { return step(); }, chores_.next_due().time_since_epoch()) {}
 
 void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   std::unique_lock lock(mutex_);

@@ -75,7 +75,7 @@ public:
   const consumer_config& config() const { return config_; }
   const message_cursor& cursor() const { return cursor_; }
   /// No message waits for a delivery or an ack.
-  bool is_idle() const { return undelivered() == 0 && ledger_.pending().size() == 0; }
+  bool is_idle() const { return undelivered() == 0 && ledger_.pending().empty(); }
   /// Returns the number of messages that wait for their delivery or their ack.
   std::uint64_t backlog() const { return undelivered() + ledger_.pending().size(); }
   bool has_ignored_options() const { return has_ignored_options_; }

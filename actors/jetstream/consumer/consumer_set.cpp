@@ -20,13 +20,13 @@ constexpr std::size_t generated_name_bytes = 8;
 consumer_set::consumer_set(stream_core& stream, storage::consumer_log* log,
                            consumer_settings settings, stream_port& port,
                            consumer_listener& listener)
-    : stream_(stream), log_(log),
-      listener_(listener), host_{std::move(settings),
-                                 stream.store(),
-                                 stream.clock(),
-                                 port,
-                                 [this](stream_seq seq) { release(seq); },
-                                 stream.store().totals().last} {
+    : stream_(stream), log_(log), listener_(listener),
+      host_{std::move(settings),
+            stream.store(),
+            stream.clock(),
+            port,
+            [this](stream_seq seq) { release(seq); },
+            stream.store().totals().last} {
   host_.is_work_queue = stream.config().retention == retention_policy::workqueue;
   host_.stores = [this](std::string_view subject) {
     return stores_subject(stream_.config(), subject);

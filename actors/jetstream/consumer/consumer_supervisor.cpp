@@ -17,24 +17,21 @@ constexpr std::int64_t slice_budget = 512 * consumer_core::cost_of_message;
 consumer_supervisor::consumer_supervisor(const stream_setup& stream, stream_bus& bus,
                                          stream_turns& turns,
                                          std::function<void(std::string_view)> confirm)
-    : stream_(stream),
-      turns_(turns), tools_{bus,
-                            *stream.tools->hubs.at(turns.home().index()),
-                            {stream.config.name, stream.facts.domain,
-                             account_hash(stream.account->name()), stream.tools->formats,
-                             stream.tools->max_payload, stream.group.has_value(),
-                             [&stream](const consumer_config& of) {
-                               return cluster_of_consumer(stream, of);
-                             },
-                             [&tell = stream.facts.on_consumer_created](const std::string& name) {
-                               if (tell) tell(name);
-                             },
-                             stream.tools->cluster != nullptr},
-                            [this](consumer_actor& actor) {
-                              schedule(actor);
-                              turns_.soon();
-                            },
-                            std::move(confirm)} {}
+    : stream_(stream), turns_(turns),
+      tools_{bus,
+             *stream.tools->hubs.at(turns.home().index()),
+             {stream.config.name, stream.facts.domain, account_hash(stream.account->name()),
+              stream.tools->formats, stream.tools->max_payload, stream.group.has_value(),
+              [&stream](const consumer_config& of) { return cluster_of_consumer(stream, of); },
+              [&tell = stream.facts.on_consumer_created](const std::string& name) {
+                if (tell) tell(name);
+              },
+              stream.tools->cluster != nullptr},
+             [this](consumer_actor& actor) {
+               schedule(actor);
+               turns_.soon();
+             },
+             std::move(confirm)} {}
 
 std::string consumer_supervisor::label(const consumer_core& consumer) const {
   return "Consumer '" + stream_.account->name() + " > " + settings().stream + " > "

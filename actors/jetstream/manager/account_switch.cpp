@@ -16,7 +16,7 @@ std::int64_t three_quarters(std::uint64_t bytes) {
 }
 
 std::int64_t default_max_memory() {
-  struct sysinfo machine {};
+  struct sysinfo machine{};
   return ::sysinfo(&machine) == 0 ? three_quarters(machine.totalram * machine.mem_unit) : -1;
 }
 
@@ -37,7 +37,7 @@ std::uint64_t bytes_of_log_and_spare(const std::filesystem::path& store) {
 
 /// Stored streams count as free space, or the limit would shrink with each start.
 std::int64_t default_max_storage(const std::string& path, std::int64_t stored) {
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::statvfs(path.c_str(), &disk) != 0) return -1;
   return three_quarters(disk.f_bavail * disk.f_frsize + static_cast<std::uint64_t>(stored)
                         + bytes_of_log_and_spare(path + "/troupe"));

@@ -132,21 +132,14 @@ private:
       self_->request(stream, caf::infinite, *next).then(on_info, on_error);
     else if (std::holds_alternative<suspend_stream>(what))
       self_->request(stream, caf::infinite, suspend_stream{})
-          .then(
-              [end](const unfiled_state_ptr& unfiled) {
-                end({true, {}, {}, unfiled});
-              },
-              on_error);
+          .then([end](const unfiled_state_ptr& unfiled) { end({true, {}, {}, unfiled}); },
+                on_error);
     else if (const auto* how = std::get_if<finish_stream>(&what))
       self_->request(stream, caf::infinite, *how)
           .then([end](order_done) { end({true}); }, on_error);
     else if (const auto* wanted = std::get_if<report_stream>(&what))
       self_->request(stream, caf::infinite, *wanted)
-          .then(
-              [end](const stream_snapshot_ptr& report) {
-                end({true, {}, report});
-              },
-              on_error);
+          .then([end](const stream_snapshot_ptr& report) { end({true, {}, report}); }, on_error);
     else self_->request(stream, caf::infinite, open_stream{}).then(on_info, on_error);
   }
 

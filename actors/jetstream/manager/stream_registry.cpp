@@ -136,7 +136,7 @@ std::optional<api_error> stream_registry::check_size(const stream_config& config
 std::optional<api_error> stream_registry::check_others(const stream_config& config,
                                                        std::size_t size_factor) const {
   if (subjects_.empty()) return std::nullopt;
-  const api_error overlap = make_api_error(api_errc::stream_subject_overlap);
+  api_error overlap = make_api_error(api_errc::stream_subject_overlap);
   const auto is_other = [&config](const auto& entry) { return entry.second != config.name; };
   comparison_budget forward(comparisons_for(config.subjects.size()) * size_factor);
   for (const std::string& subject : config.subjects) {

@@ -23,10 +23,10 @@ void cluster_upgrade::run(const operator_order& order) {
 void cluster_upgrade::on_view() {
   std::erase_if(runs_, [this](const auto& one) {
     const auto outcome =
-        meta_
-            ? one.first.step(meta_->catalog(), meta_->view())
-            : result<std::string>(error{
-                errc::io_failed, "the server's member of the meta group has failed: see its log"});
+        meta_ ? one.first.step(meta_->catalog(), meta_->view())
+              : result<std::string>(
+                    error{errc::io_failed,
+                          "the server's member of the meta group has failed: see its log"});
     if (outcome) one.second.done(*outcome);
     return outcome.has_value();
   });

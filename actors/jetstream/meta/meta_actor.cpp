@@ -111,18 +111,18 @@ private:
 };
 
 meta_actor::meta_actor(caf::actor_config& cfg, meta_setup setup)
-    : pinned(cfg),
-      setup_(std::move(setup)), context_{*setup_.tools,
-                                         setup_.tools->network->port(home().index()),
-                                         std::bind_front(&meta_actor::send_order, this),
-                                         [this] { wake(); },
-                                         [this](meta_context::call then) {
-                                           deferred_.push_back(std::move(then));
-                                           wake();
-                                         },
-                                         to_self(),
-                                         [this] { return setup_.configured().cluster; },
-                                         std::bind_front(&meta_actor::is_beyond_leaf, this)},
+    : pinned(cfg), setup_(std::move(setup)),
+      context_{*setup_.tools,
+               setup_.tools->network->port(home().index()),
+               std::bind_front(&meta_actor::send_order, this),
+               [this] { wake(); },
+               [this](meta_context::call then) {
+                 deferred_.push_back(std::move(then));
+                 wake();
+               },
+               to_self(),
+               [this] { return setup_.configured().cluster; },
+               std::bind_front(&meta_actor::is_beyond_leaf, this)},
       alarm_(home(), [this] { wake(); }), domain_(setup_.domain) {}
 
 meta_actor::behavior_type meta_actor::make_behavior() {

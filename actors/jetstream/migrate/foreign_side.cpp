@@ -203,6 +203,7 @@ result<void> foreign_side::resume() {
   const result<void> updated = api_.update(with_pauses(probed_config(config_), pauses_));
   // A pause may be under way that no list shows yet.
   std::vector<foreign_api::pause_change> pauses;
+  pauses.reserve(consumers_.size());
   for (const foreign_consumer& one : consumers_)
     pauses.push_back({one.name, one.config.pause_until});
   if (consumers_.empty()) {

@@ -106,6 +106,7 @@ private:
   }
   std::vector<moving_stream> streams() const {
     std::vector<moving_stream> out;
+    out.reserve(members_.size());
     for (const member& one : members_)
       out.push_back({one.theirs.name(), one.theirs.config().subjects,
                      probe_subject(one.theirs.config()), one.theirs.push_subjects()});

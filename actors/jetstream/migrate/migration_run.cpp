@@ -170,6 +170,7 @@ private:
     if (is_interrupted()) return;
     const std::string& account = streams_[group.streams.front()].account;
     std::vector<std::string> names;
+    names.reserve(group.streams.size());
     for (const std::size_t n : group.streams)
       names.push_back(streams_[n].config.name);
     if (!std::ranges::all_of(group.streams,

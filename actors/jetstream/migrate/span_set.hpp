@@ -37,6 +37,7 @@ public:
 
   std::vector<sequence_span> spans() const {
     std::vector<sequence_span> out;
+    out.reserve(lasts_.size());
     for (const auto& [first, last] : lasts_)
       out.push_back({first, last});
     return out;

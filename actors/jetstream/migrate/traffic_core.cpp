@@ -129,6 +129,7 @@ void traffic_core::note_reader(reader who, waiting_read read, nanos now) {
 
 std::vector<seen_acks> traffic_core::acks() const {
   std::vector<seen_acks> out;
+  out.reserve(acks_.size());
   for (const auto& [key, of] : acks_)
     out.push_back({key.first, key.second, of.acked.spans(), of.is_void});
   return out;

@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::size_t most_public_replies = 1024;
 
-const routing::account_ptr& account_of_transfer(std::string_view subject, const api_front& front,
-                                                const routing::account_ptr& entered) {
+routing::account_ptr account_of_transfer(std::string_view subject, const api_front& front,
+                                         const routing::account_ptr& entered) {
   const routing::account_ptr& system = front.identity().system_account;
   return system && subject.starts_with(detoured_transfer_prefix) ? system : entered;
 }

@@ -78,7 +78,7 @@ redrive_client::try_call(const std::string& stream, const redrive_request& reque
   if (!body) return body.error();
   if (auto response = decode_redrive_response(*body)) {
     has_call_ = true;
-    return std::optional{std::move(*response)};
+    return response;
   }
   const api_response said(*body);
   if (!has_call_ && said.is(api_errc::bad_request)) return std::optional<redrive_response>{};

@@ -30,8 +30,8 @@ std::string with_changed_members(std::string_view object, F change) {
   std::string out;
   json_writer w{out};
   w.begin_object();
-  d.each_member([&](std::string name) {
-    std::string json(d.take_raw());
+  d.each_member([&](std::string_view key) {
+    std::string name(key), json(d.take_raw());
     change(name, json);
     w.key(name);
     w.raw(json);

@@ -27,11 +27,11 @@ std::size_t checkpoint_after_bytes(const storage_meter& node) {
 } // namespace
 
 replica_follower::replica_follower(follower_parts parts, storage::hole_kind hole)
-    : p_(std::move(parts)), listener_{
-                                [this](const storage::message_view& m) { p_.core.on_followed(m); },
-                                [this](std::string_view id, stream_seq seq, std::int64_t time) {
-                                  p_.core.add_id(id, seq, time);
-                                }},
+    : p_(std::move(parts)),
+      listener_{[this](const storage::message_view& m) { p_.core.on_followed(m); },
+                [this](std::string_view id, stream_seq seq, std::int64_t time) {
+                  p_.core.add_id(id, seq, time);
+                }},
       checkpointed_(p_.member.applied()), hole_(hole) {
   if (hole_ >= storage::hole_kind::consumers) p_.files.pass_over_consumers();
   const replica_checkpoint stored = decode_checkpoint(p_.member.checkpoint_state());

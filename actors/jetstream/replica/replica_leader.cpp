@@ -36,8 +36,7 @@ replica_leader::replica_leader(const replica_parts& stream, const leader_parts& 
       log_(g_.commits, s_.core.store().totals().last),
       repeat_group_(repeat_group(value(s_.setup.group->id),
                                  static_cast<std::uint64_t>(s_.turns.home().now().count()))),
-      repeats_(
-          s_.bus, [this](const routing::message& m) { take_repeats(m); }, repeat_group_) {
+      repeats_(s_.bus, [this](const routing::message& m) { take_repeats(m); }, repeat_group_) {
   const storage::log_content stored = g_.files.content();
   load_config(stored.metadata);
   if (s_.service.is_paused()) g_.pulls.on_own_handover();

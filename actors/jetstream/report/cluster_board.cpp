@@ -40,7 +40,7 @@ void add_incident(std::vector<observe::stream_incident>& all, observe::stream_in
 
 } // namespace
 
-void cluster_board::count(std::uint64_t observe::replication_counters::*counter,
+void cluster_board::count(std::uint64_t observe::replication_counters::* counter,
                           std::uint64_t more) {
   const std::lock_guard lock(mutex_);
   counters_.*counter += more;

@@ -39,7 +39,7 @@ public:
 
   routing::account_ptr system_account() const { return system_account_.lock(); }
 
-  void count(std::uint64_t observe::replication_counters::*counter, std::uint64_t more);
+  void count(std::uint64_t observe::replication_counters::* counter, std::uint64_t more);
   void on_repaired(observe::stream_incident repair);
   /// A handover has found no leader for these messages.
   void on_dropped(observe::stream_incident drop);

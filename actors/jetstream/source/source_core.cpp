@@ -292,7 +292,7 @@ void source_core::on_answer(const published_message& m, std::int64_t now) {
   if (const auto& why = answer.refusal()) {
     origin_is_old_ = answer.lacks_sourcing();
     if (is(*why, api_errc::consumer_stream_identity_mismatch)) on_new_identity();
-    return retry(*why, now);
+    return retry(why, now);
   }
   const std::optional<consumer_created> made = read_consumer_created(answer);
   if (!made) return retry(setup_error("invalid consumer create response"), now);

@@ -20,8 +20,8 @@ std::int64_t bytes_to_stage(const incoming_message& m) {
 
 atomic_batches::atomic_batches(stream_core& core, publish_replies& replies, batch_limits& limits,
                                batch_usage& account)
-    : core_(core), replies_(replies),
-      limits_(limits), shared_bytes_{limits.node.staged_bytes, account.staged_bytes},
+    : core_(core), replies_(replies), limits_(limits),
+      shared_bytes_{limits.node.staged_bytes, account.staged_bytes},
       open_(limits, {limits.node.open_atomic, account.open_atomic}, 50, 1000, core.clock()) {}
 
 objection atomic_batches::publish(incoming_message& m, const reply_target& reply,

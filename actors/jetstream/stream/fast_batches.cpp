@@ -43,7 +43,7 @@ objection fast_batches::publish(incoming_message& m, std::string_view control,
     if (found && found->what == publish_result::outcome::needs_read) return found;
     if (asked->what == operation::start)
       reply.send(answer_kind::stored, fast_batch_ack(0, of->window));
-    on_message(a, found ? std::move(*found) : core_.append(m, now, reply.out));
+    on_message(a, found ? *found : core_.append(m, now, reply.out));
   }
   return {};
 }

@@ -97,7 +97,7 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         return *suspending_;
       },
       [this](const resume_stream_ptr& next) {
-        resume(*next);
+        on_resume(*next);
         return describe_once_known();
       },
   };
@@ -147,7 +147,7 @@ void stream_actor::change(const change_stream& what) {
   role_->on_change();
 }
 
-void stream_actor::resume(resume_stream& next) {
+void stream_actor::on_resume(resume_stream& next) {
   stream_setup& setup = next.setup;
   core_->usage().move_to(std::exchange(setup.usage, nullptr)->tier());
   setup.facts.complete = setup_.facts.complete;

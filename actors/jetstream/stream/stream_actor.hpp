@@ -71,7 +71,7 @@ protected:
 private:
   void start_parts();
   void change(const change_stream& what);
-  void resume(resume_stream& next);
+  void on_resume(resume_stream& next);
   bool is_finishing() const { return finishing_ || suspending_; }
   void finish(bool is_deleted);
   void finish_files(bool is_deleted);

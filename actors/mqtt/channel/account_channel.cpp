@@ -46,9 +46,8 @@ account_channel::account_channel(channel_port& port, channel_id id)
     : port_(port), id_(id), subject_(subject_of(id)),
       inbox_("_INBOX.mqtt-" + std::to_string(static_cast<uint64_t>(id)) + '.'),
       api_(port, subject_ + ".a.0."), finder_(port, api_),
-      link_(id, [this](std::string_view bytes) {
-        port_.publish({store_subject_, {}, bytes}, {});
-      }) {
+      link_(id,
+            [this](std::string_view bytes) { port_.publish({store_subject_, {}, bytes}, {}); }) {
   port_.listen(subject_);
   port_.listen(subject_ + ".>");
 }

@@ -89,9 +89,8 @@ void keeper_core::answer(const received& in, const keeper_turn& turn) {
   if (!asked) return;
   page_writer page;
   const std::string next = memory_.fill(page, *asked, turn.unix_ms);
-  page.finish(*asked, next, turn.max_payload, [&](std::string_view bytes) {
-    port_.publish({in.reply, {}, bytes}, {});
-  });
+  page.finish(*asked, next, turn.max_payload,
+              [&](std::string_view bytes) { port_.publish({in.reply, {}, bytes}, {}); });
 }
 
 void keeper_core::ask_peer(std::string from, const keeper_turn& turn) {

@@ -26,9 +26,8 @@ class end_of_paging_run {
 public:
   end_of_paging_run(caf::actor_system& system, uint64_t seed, unsigned nodes, bool is_logged,
                     unsigned replicas = 0)
-      : shape_{.nodes = nodes,
-               .jetstream_nodes = nodes,
-               .replicas = replicas > 0 ? replicas : nodes},
+      : shape_{
+            .nodes = nodes, .jetstream_nodes = nodes, .replicas = replicas > 0 ? replicas : nodes},
         world_(system, seed, 2) {
     world_.is_logged = is_logged;
     world_.on_log = [this](size_t node, config::log_level, std::string_view text) {

@@ -167,12 +167,12 @@ private:
     return last;
   }
 
-  bool has_removal(uint64_t sequence, moment call_span::*end, moment before) const {
+  bool has_removal(uint64_t sequence, moment call_span::* end, moment before) const {
     return std::ranges::any_of(h_.removals, [&](const stream_history::removal& one) {
       return one.first <= sequence && sequence <= one.last && one.span.*end < before;
     });
   }
-  bool has_ack(uint64_t sequence, moment call_span::*end, moment before) const {
+  bool has_ack(uint64_t sequence, moment call_span::* end, moment before) const {
     return std::ranges::any_of(h_.acks, [&](const stream_history::consumer_step& one) {
       return one.sequence == sequence && one.span.*end < before;
     });

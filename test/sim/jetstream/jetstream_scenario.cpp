@@ -271,8 +271,7 @@ void await_condition(cluster_simulation& world, nanos within,
 }
 
 void await_settled(cluster_simulation& world, nanos within, const jetstream_shape& shape) {
-  await_condition(
-      world, within, [&] { return check_health(world, shape).empty(); }, "health");
+  await_condition(world, within, [&] { return check_health(world, shape).empty(); }, "health");
   world.run_until(world.time + 2s);
 }
 

@@ -124,7 +124,7 @@ std::string first_violation(const jetstream_shape& shape, uint64_t seeds = 50) {
   return {};
 }
 
-std::string violation_without(bool jetstream::replica_rules::*rule, const jetstream_shape& shape) {
+std::string violation_without(bool jetstream::replica_rules::* rule, const jetstream_shape& shape) {
   jetstream::rules_in_force.*rule = false;
   std::string found = first_violation(shape, 1000);
   jetstream::rules_in_force = {};

@@ -100,8 +100,7 @@ private:
     operator_.connection.start([this, call] {
       if (!call()) world.fail("a request has failed");
     });
-    await_condition(
-        world, 60s, [this] { return !operator_.connection.is_busy(); }, "an answer");
+    await_condition(world, 60s, [this] { return !operator_.connection.is_busy(); }, "an answer");
   }
 
   const jetstream_shape shape_{.nodes = 3, .jetstream_nodes = 3, .replicas = 3};
@@ -126,8 +125,7 @@ TEST_CASE("simulated JetStream: a disk that hangs in a scaling leaves no client 
       if (text.find("'B > log' begins a group") != text.npos) hangs = 1;
     };
     run.scale(3);
-    await_condition(
-        run.world, 10s, [&] { return hangs > 0; }, "the new group");
+    await_condition(run.world, 10s, [&] { return hangs > 0; }, "the new group");
     size_t refused_acks = 0, failed_publishes = 0;
     simulated_connection& client = run.add_client((run.holder + seed % 2) % 3);
     client.start([&] {

@@ -128,10 +128,11 @@ bool simulated_connection::deliver(routing::subscription& sub, const routing::me
 void simulated_connection::on_answer(size_t to, std::optional<received_message> answer) {
   if (answer) {
     request& asked = requests_.at(to);
-    const bool is_due = asked.pull ? asked.pull->take(
-                            answer->is_status, world_.stream_leaders[pulled_stream(asked.subject)],
-                            answer->headers.starts_with("NATS/1.0 409 Leadership Change"))
-                                   : asked.answers_left-- != 0;
+    const bool is_due =
+        asked.pull ? asked.pull->take(answer->is_status,
+                                      world_.stream_leaders[pulled_stream(asked.subject)],
+                                      answer->headers.starts_with("NATS/1.0 409 Leadership Change"))
+                   : asked.answers_left-- != 0;
     if (!is_due) world_.fail("a request got an answer too many: " + asked.subject);
   }
   world_.after(next_in_line(world_, last_arrival_here_), [this, to, answer = std::move(answer)] {
