@@ -41,22 +41,24 @@ minutes() {
 }
 
 gcc_version=16 cmake_version=4.4
+toolchain_source="conda-forge with deploy/toolchain (see docs/guides/install.md#build)"
 
-# require_version COMMAND LEAST NAME VERSION-FLAG: ends the script unless the command prints at least that version.
+# require_version COMMAND LEAST NAME VERSION-FLAG SOURCE: ends the script unless the command prints at least that version.
 require_version() {
-  local found advice="Put a newer one first in PATH, or install it with deploy/toolchain (see docs/guides/install.md#build)"
+  local found needs="this script needs $3 $2 or later" advice="Install it from $5, and put it first in PATH"
   # shellcheck disable=SC2086  # CXX may have arguments
-  found=$($1 "$4" 2>/dev/null | grep -m1 -oE '[0-9]+([.][0-9]+)*' | sed -n 1p) || true
-  [[ -n $found ]] || die "Troupe needs $3 $2 or later, and there is no $1. ${advice/a newer /}"
-  printf '%s\n' "$2" "$found" | sort --version-sort --check=quiet || die "Troupe needs $3 $2 or later, and $1 is $found. $advice"
+  found=$($1 "$4" 2>/dev/null | sed -nE 's/\x1b[[0-9;]*m//g; 1s/^[^0-9]*([0-9]+([.][0-9]+)*).*/\1/p') || true
+  [[ -n $found ]] || die "$needs, and there is no $1. $advice"
+  printf '%s\n' "$2" "$found" | sort --version-sort --check=quiet || die "$needs, and $1 is $found. $advice"
 }
 
 # check_toolchain PRESET: only the preset release follows CXX. clang takes the standard library of the g++ in PATH.
 check_toolchain() {
+  if [[ -f $root/build/$1/build.ninja ]]; then return 0; fi # a configured folder keeps its compiler
   local compiler=g++
   if [[ $1 == release && ${CXX:-clang} != *clang* ]]; then compiler=$CXX; fi
-  require_version "$compiler" "$gcc_version" GCC -dumpversion
-  require_version cmake "$cmake_version" CMake --version
+  require_version "$compiler" "$gcc_version" GCC -dumpversion "$toolchain_source"
+  require_version cmake "$cmake_version" CMake --version "$toolchain_source"
 }
 
 # configure PRESET [ARG...]: runs CMake when the folder is new or was configured with other ARGs.
@@ -64,7 +66,7 @@ configure() {
   local preset=$1 dir=$root/build/$1
   shift
   if [[ -f $dir/build.ninja && $(cat "$dir/.configured" 2>/dev/null) == "$*" ]]; then return 0; fi
-  [[ -f $dir/build.ninja ]] || check_toolchain "$preset" # a configured folder keeps its compiler
+  check_toolchain "$preset"
   mkdir -p "$dir"
   # By itself CMake prefers c++, which may be another compiler than g++.
   CXX=${CXX:-g++} cmake --preset "$preset" "$@" >"$dir/configure.log" 2>&1 || {

@@ -30,11 +30,12 @@ class Commands(unittest.TestCase):
         for name in ("CMakePresets.json", "deploy/run", "deploy/test", "deploy/lib/common.sh", "deploy/lib/ctest.sh",
                      "deploy/lib/huge_pages.c"):
             shutil.copy(ROOT / name, self.tree / name)
-        (self.tree / "deploy/lib/packages.sh").write_text("install_packages() { :; }\nhave_package() { false; }\n")
+        (self.tree / "deploy/lib/packages.sh").write_text("install_packages() { touch installed; }\nhave_package() { false; }\n")
         (self.tree / "CMakeLists.txt").write_text(PROJECT)
 
     def command(self, name: str, *args: str, passes: bool = True, **variables: str) -> str:
         environment = {key: value for key, value in os.environ.items() if not key.startswith("TROUPE_")}
+        environment["TROUPE_REQUIRE_PROVIDERS"] = "0"  # this test runs --all also where there is neither Java nor Maven
         done = subprocess.run(["bash", self.tree / "deploy" / name, *args], env=environment | variables, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode == 0, passes, done.stdout)
@@ -84,7 +85,7 @@ class Commands(unittest.TestCase):
         path.chmod(0o755)
         return f"{path.parent}:{os.environ['PATH']}"
 
-    def test_an_old_or_missing_tool_is_named_before_anything_is_configured(self) -> None:
+    def test_an_old_or_missing_tool_is_named_before_anything_is_installed(self) -> None:
         for variables, named in (({"PATH": self.fake("g++", "14"), "CXX": ""}, "GCC 16 or later, and g++ is 14."),
                                  ({"PATH": self.fake("g++", "9.5.0"), "CXX": "clang++-22"}, "and g++ is 9.5.0."),
                                  ({"PATH": self.fake("other", "15"), "CXX": "other"}, "and other is 15."),
@@ -96,6 +97,17 @@ class Commands(unittest.TestCase):
                     self.assertIn(named, said)
                     self.assertIn("deploy/toolchain", said)
                     self.assertFalse((self.tree / "build/release").exists())
+                    self.assertFalse((self.tree / "installed").exists())
+
+    def test_an_old_runtime_is_named_before_anything_is_installed(self) -> None:
+        java = self.fake("java", "openjdk 25.0.1").split(":")[0]
+        for path, named in ((self.fake("python3", "Python 3.9.2"), "Python 3.15 or later, and python3 is 3.9.2."),
+                            (self.fake("node", "v18.19.0"), "Node.js 26 or later, and node is 18.19.0."),
+                            (self.fake("java", "openjdk 17.0.9"), "Java 25 or later, and java is 17.0.9."),
+                            (java + ":" + self.fake("mvn", "'\x1b[1mApache Maven 3.8.7'"), "Maven 3.10 or later, and mvn is 3.8.7.")):
+            with self.subTest(named):
+                self.assertIn(named, self.command("test", "--all", passes=False, PATH=path, TROUPE_REQUIRE_PROVIDERS="1"))
+                self.assertFalse((self.tree / "installed").exists())
 
     def test_cxx_may_name_a_newer_compiler_for_the_release_only(self) -> None:
         path = self.fake("g++-17", "17").split(":")[0] + ":" + self.fake("g++", "14")
