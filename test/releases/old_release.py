@@ -26,6 +26,7 @@ def build(folder: str) -> None:
     with tempfile.TemporaryDirectory(dir=folder) as source:
         subprocess.run(["tar", "-x", "-C", source], input=subprocess.check_output([*git, "archive", COMMIT]), check=True)
         debians_tools = {**os.environ, "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}  # as it was released
+        debians_tools.pop("CXX", None)
         subprocess.run([f"{source}/deploy/run", "--version"], env=debians_tools, stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
         shutil.move(f"{source}/build/release/troupe", folder)
 
