@@ -8,27 +8,17 @@ set(private lib/troupe) # what the server finds beside itself
 # RPATH and not RUNPATH, so that the libraries find each other there too.
 # The build folder gets the same RPATH. CMake would otherwise pad it with empty entries, and the loader reads
 # those as the current folder.
-set_target_properties(troupe PROPERTIES INSTALL_RPATH "$ORIGIN/../${private}" BUILD_WITH_INSTALL_RPATH ON)
+set_target_properties(troupe PROPERTIES INSTALL_RPATH "$ORIGIN/../${private};$ORIGIN/gcc_runtime" BUILD_WITH_INSTALL_RPATH ON)
 target_link_options(troupe PRIVATE -Wl,--disable-new-dtags)
 add_dependencies(troupe troupe_manual_pages)
 
 install(TARGETS troupe RUNTIME_DEPENDENCY_SET libraries DESTINATION bin)
-# A compiler outside the system's folders may add its own folder to the RPATH, which serves only the build folder.
+# gcc_runtime, and a folder that the compiler may add to the RPATH, serve only the build folder.
 install(CODE "
   file(RPATH_SET FILE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/bin/troupe\" NEW_RPATH \"\\$ORIGIN/../${private}\")")
 
-# GCC's runtime is newer than a distribution's. The compiler names its own; the loader might find the older one.
-set(gcc g++) # clang builds with the libstdc++ of this one
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  set(gcc ${CMAKE_CXX_COMPILER})
-endif()
-foreach(library IN ITEMS libstdc++.so.6 libgcc_s.so.1)
-  execute_process(COMMAND ${gcc} -print-file-name=${library} OUTPUT_VARIABLE found OUTPUT_STRIP_TRAILING_WHITESPACE
-                  COMMAND_ERROR_IS_FATAL ANY)
-  if(NOT IS_ABSOLUTE "${found}")
-    message(FATAL_ERROR "${gcc} has no ${library}, which the installed server needs")
-  endif()
-  file(REAL_PATH "${found}" found)
+foreach(library IN LISTS TROUPE_GCC_RUNTIME)
+  troupe_gcc_file(${library} found)
   install(FILES "${found}" DESTINATION ${private} RENAME ${library} COMPONENT gcc_runtime)
 endforeach()
 install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private}

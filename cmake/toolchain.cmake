@@ -4,14 +4,40 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
   message(FATAL_ERROR "Troupe needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
                       "Put a newer g++ first in PATH, and remove ${PROJECT_BINARY_DIR}")
 endif()
+
+# Sets `result` to the real path of one of GCC's own files. clang builds with those of the g++ in PATH.
+function(troupe_gcc_file name result)
+  set(gcc g++)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    separate_arguments(arguments UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")
+    set(gcc ${CMAKE_CXX_COMPILER} ${arguments})
+  endif()
+  execute_process(COMMAND ${gcc} -print-file-name=${name} OUTPUT_VARIABLE found OUTPUT_STRIP_TRAILING_WHITESPACE
+                  COMMAND_ERROR_IS_FATAL ANY)
+  if(NOT IS_ABSOLUTE "${found}")
+    message(FATAL_ERROR "${gcc} has no ${name}, which Troupe needs")
+  endif()
+  file(REAL_PATH "${found}" found)
+  set(${result} "${found}" PARENT_SCOPE)
+endfunction()
+
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # The standard library of the release. By itself clang would take the one that Debian has.
-  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  # By itself clang would take the standard library that Debian has.
+  troupe_gcc_file(libgcc.a libgcc)
   cmake_path(GET libgcc PARENT_PATH gcc_folder)
-  file(REAL_PATH ${gcc_folder} gcc_folder)
   add_compile_options(--gcc-install-dir=${gcc_folder})
   add_link_options(--gcc-install-dir=${gcc_folder})
 endif()
+
+# GCC's runtime is newer than a distribution's, which the loader might find first. The programs in the
+# build folder get it through links, since GCC's own folder may also have other libraries.
+set(TROUPE_GCC_RUNTIME libstdc++.so.6 libgcc_s.so.1)
+set(CMAKE_BUILD_RPATH ${PROJECT_BINARY_DIR}/gcc_runtime)
+file(MAKE_DIRECTORY ${CMAKE_BUILD_RPATH})
+foreach(library IN LISTS TROUPE_GCC_RUNTIME)
+  troupe_gcc_file(${library} found)
+  file(CREATE_LINK "${found}" ${CMAKE_BUILD_RPATH}/${library} SYMBOLIC)
+endforeach()
 
 find_program(CCACHE ccache)
 if(CCACHE)
