@@ -1,9 +1,11 @@
 """A raw NATS client: exact bytes out, whole operations in, every read with a deadline."""
 
+import contextlib
 import json
 import socket
 import ssl
 import time
+from collections.abc import Iterator
 from typing import Any, Self
 
 from waiting import Timeout
@@ -15,6 +17,17 @@ PAYLOAD_MAX = 80 << 20
 
 class Closed(AssertionError):
     """The server closed the connection while more was expected, or sent something that is not NATS."""
+
+
+@contextlib.contextmanager
+def forgetting_tls_errors() -> Iterator[None]:
+    """From Python 3.13 on, a system error stays in OpenSSL's queue, and the thread's next TLS read on any socket raises it."""
+    try:
+        yield
+    except ConnectionError:
+        with contextlib.suppress(ssl.SSLError):
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("none")  # its failure empties that queue
+        raise
 
 
 class RawClient:
@@ -35,14 +48,16 @@ class RawClient:
         if self.buffer:
             raise AssertionError(f"in clear behind INFO: {show(bytes(self.buffer))}")
         self.sock.settimeout(self.deadline)
-        self.sock = context.wrap_socket(self.sock, server_hostname=name, session=session)
+        with forgetting_tls_errors():
+            self.sock = context.wrap_socket(self.sock, server_hostname=name, session=session)
         return self
 
     def send(self, data: bytes | str) -> Self:
         if isinstance(data, str):
             data = data.encode()
         self.sock.settimeout(self.deadline)
-        self.sock.sendall(data)
+        with forgetting_tls_errors():
+            self.sock.sendall(data)
         return self
 
     def _fill(self, end: float, what: str) -> None:
@@ -51,7 +66,8 @@ class RawClient:
             raise Timeout(f"deadline while reading {what}; buffered {bytes(self.buffer[:200])!r}")
         self.sock.settimeout(left)
         try:
-            got = self.sock.recv(262144)
+            with forgetting_tls_errors():
+                got = self.sock.recv(262144)
         except TimeoutError:
             raise Timeout(f"deadline while reading {what}; buffered {bytes(self.buffer[:200])!r}") from None
         except ConnectionResetError:
