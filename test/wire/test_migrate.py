@@ -14,6 +14,7 @@ from harness.jetstream import header
 from harness.jetstream_accounts import code
 from harness.jetstream_cluster import Node
 from harness.migration import ACCOUNTS, MIGRATING, PLAIN, MigrationCase, as_user
+from harness.peer import earlier_go_server
 from harness.reload_case import troupe_only
 from harness.replica_case import Caller
 
@@ -253,7 +254,9 @@ class AtRest(MigrationCase):
         def limited(limits: str) -> str:
             return ACCOUNTS.replace("B { jetstream: enabled", f"B {{ jetstream {{ {limits} }}")
 
+        # From 2.15.4 on, a full account tells the last sequence of LOCKED.
         nodes = self.begin("jetstream { migrate: true, max_memory_store: 100KB }\n" + limited("max_file: 100KB, max_consumers: 1"),
+                           go_binary=earlier_go_server() or self.skipTest("no nats-server 2.15.3"),
                            go_config="jetstream: enabled\n" + limited("max_mem: 1100"))
         b = Caller(self, nodes[0].server, **as_user("b"))
         for client, storage, size in (self.a, "memory", 60_000), (b, "file", 20_000):

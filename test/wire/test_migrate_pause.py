@@ -149,7 +149,8 @@ class LateComparison(TrappedMigration):
         return run, bystanders[0]
 
     def result_of(self, run: "subprocess.Popen[str]", code: int) -> str:
-        self.assertIsNone(run.poll())
+        if run.poll() is not None:
+            self.fail(f"the run has ended before its comparison: {run.communicate()[0]}")
         self.trap.lost = None
         return self.output_of(run, code)
 

@@ -19,14 +19,17 @@ _ADMIN = os.path.join(_MODULE, "..", "admin")
 
 @functools.lru_cache(maxsize=None)
 def go_program(name: str, package: str, module: str = _MODULE, optimized: bool = False) -> str | None:
-    """Built once for all tests. None without Go, or where it cannot be fetched."""
+    """Built once for all tests, as the module pins it or as PACKAGE@VERSION. None without Go, or where it cannot be fetched."""
+    version = package.partition("@")[2]
+
     def build(folder: str) -> None:
-        subprocess.run(["go", "build", "-mod=readonly", "-o", os.path.join(folder, name), package], cwd=module,
-                       env=toolbox.go_environment(optimized), stdin=subprocess.DEVNULL, check=True, capture_output=True, text=True)
+        command = ["install"] if version else ["build", "-mod=readonly", "-o", os.path.join(folder, name)]
+        subprocess.run(["go", *command, package], cwd=module, env={**toolbox.go_environment(optimized), "GOBIN": folder},
+                       stdin=subprocess.DEVNULL, check=True, capture_output=True, text=True)
 
     if not shutil.which("go"):
         return None
-    kind = f"{name}-optimized" if optimized else name
+    kind = "-".join(filter(None, (name, version, optimized and "optimized")))
     try:
         return os.path.join(toolbox.installed(toolbox.cache(kind, os.path.join(module, "go.sum")), build), name)
     except subprocess.CalledProcessError as e:
@@ -62,6 +65,11 @@ def recent_go_server() -> str | None:
         if path and os.access(path, os.X_OK) and not is_troupe(path):
             return path
     return go_program(_PACKAGE, "github.com/nats-io/nats-server/v2")
+
+
+def earlier_go_server() -> str | None:
+    """Release 2.15.3, for a migration from it. None without Go, or where it cannot be fetched."""
+    return go_program("nats-server", "github.com/nats-io/nats-server/v2@v2.15.3")
 
 
 def go_server_source() -> str | None:
