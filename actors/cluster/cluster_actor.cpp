@@ -131,6 +131,7 @@ void cluster_actor::on_dialed(links::dialed_route& route) {
     topology_.on_closed(route.link, home().now());
     return arm();
   }
+  topology_.on_connected(route.link, route.opened.name);
   add_link(route.link, std::move(route.opened), std::move(wanted.mapped()));
 }
 
@@ -238,6 +239,8 @@ void cluster_actor::on_gateway_gossip(const peer_info& about) {
 }
 
 void cluster_actor::log_error(std::string_view text) { log::error("{}", text); }
+
+void cluster_actor::log_warning(std::string_view text) { log::warn("{}", text); }
 
 uint64_t cluster_actor::random(uint64_t bound) {
   return parts_.links->workers().random_below(bound);

@@ -78,6 +78,7 @@ public:
   void peers_changed() override { changed_ = true; }
   void on_gateway_gossip(const peer_info& about) override;
   void log_error(std::string_view text) override;
+  void log_warning(std::string_view text) override;
   uint64_t random(uint64_t bound) override;
 
 protected:

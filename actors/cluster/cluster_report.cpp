@@ -43,6 +43,7 @@ cluster_report report_cluster(const topology_core& topology, const links::link_h
     one.configured = true;
     add_history(one, history.of_address(address));
     one.address = address;
+    if (topology.is_alone()) one.last_error = "only this server itself answers there";
   }
   return report;
 }

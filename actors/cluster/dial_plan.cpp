@@ -12,6 +12,8 @@ constexpr nanos longest_redial_delay = 30s;
 constexpr nanos learned_for = 1h;
 constexpr size_t max_learned = 1024;
 constexpr nanos search_delay = 50ms;
+/// Between the dials for servers that a search has missed. Each of those dials logs four lines.
+constexpr nanos slow_search_delay = 5s;
 /// A balancer with two servers gives the same one so often in a row once in 256 times.
 constexpr int64_t most_answers_from_self = 8;
 constexpr int64_t most_fruitless = 16;
@@ -19,6 +21,8 @@ constexpr int64_t most_fruitless = 16;
 bool is_idle(const dial_target& target) { return !target.link && target.next == nanos::max(); }
 
 } // namespace
+
+bool dial_target::has_searched() const { return fruitless > most_fruitless; }
 
 dial_plan::dial_plan(const topology_settings& settings) : settings_(settings) {
   for (const route_address& to : settings.routes)
@@ -123,34 +127,49 @@ nanos dial_plan::deadline() const {
 void dial_plan::note_answer(dial_target& target, std::string_view server_id,
                             bool predecessor_runs) {
   if (target.server_id == server_id) {
-    if (++target.repeats > most_fruitless) target.shared = false;
+    if (++target.repeats > most_fruitless && target.hosts == 1) target.shared = false;
     return;
   }
   target.shared = target.shared || predecessor_runs;
   target.server_id = server_id;
   target.repeats = 1;
+  target.finds_only_self = false;
 }
 
 void dial_plan::suspect(std::string_view address,
                         const std::function<bool(const dial_target&)>& is_taken, nanos now) {
   for (dial_target& target : targets_) {
-    if (target.to.address != address || !(target.shared || is_taken(target))) continue;
+    if (target.to.address != address || !(target.is_searched() || is_taken(target))) continue;
     target.shared = true;
     target.repeats = target.fruitless = 0;
     if (!target.link) target.next = std::min(target.next, now);
   }
 }
 
-void dial_plan::reached_self(dial_target& target, bool may_be_shared, nanos jitter, nanos now) {
-  if (!may_be_shared || target.repeats >= most_answers_from_self) return drop(target);
+void dial_plan::reached_self(dial_target& target, const search_state& cluster, nanos jitter,
+                             nanos now) {
+  const bool is_usual = target.repeats >= most_answers_from_self;
+  if (target.is_searched()) {
+    search_on(target, cluster, jitter, now);
+    target.finds_only_self = is_usual && target.has_searched();
+    return;
+  }
   settle(target, false, now);
-  target.next = now + search_delay + jitter;
+  target.finds_only_self = is_usual;
+  if (!is_usual) target.next = now + search_delay + jitter;
+  else if (cluster.peers == 0) target.next = now + slow_search_delay + jitter;
 }
 
-void dial_plan::search_on(dial_target& target, bool incomplete, nanos jitter, nanos now) {
+/// One server may have several addresses, so a name's hosts count only once two servers have
+/// answered there.
+void dial_plan::search_on(dial_target& target, const search_state& cluster, nanos jitter,
+                          nanos now) {
   settle(target, false, now);
-  if (++target.fruitless <= most_fruitless) target.next = now + search_delay + jitter;
-  else if (incomplete) target.next = now + redial_delay + jitter;
+  ++target.fruitless;
+  if (!target.has_searched()) target.next = now + search_delay + jitter;
+  else if (cluster.has_vacancy) target.next = now + redial_delay + jitter;
+  else if (cluster.peers == 0 || (target.shared && cluster.peers + 1 < target.hosts))
+    target.next = now + slow_search_delay + jitter;
 }
 
 void dial_plan::settle(dial_target& target, bool again, nanos now) {
@@ -174,7 +193,7 @@ void dial_plan::fail(dial_target& target, nanos jitter, nanos now) {
 
 void dial_plan::lost(std::string_view server_id, nanos jitter, nanos now) {
   for (dial_target& target : targets_) {
-    if (!target.shared && target.server_id != server_id) continue;
+    if (!target.is_searched() && !target.finds_only_self && target.server_id != server_id) continue;
     target.fruitless = 0;
     if (is_idle(target) || target.server_id == server_id) target.given_up = patience(target, now);
     if (is_idle(target)) target.next = now + redial_delay + jitter;

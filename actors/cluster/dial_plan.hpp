@@ -1,8 +1,9 @@
 // When each address of a cluster is dialed: configured ones for ever, those that a peer told of for
 // an hour.
 //
-// An address may be a load balancer, where each dial can reach another server, this one included.
-// Such a `shared` address is dialed until many dials in a row have brought no new route.
+// An address may be a load balancer or the name of several hosts, where each dial can reach another
+// server, this one included. Such an address is searched: it is dialed until many dials in a row
+// have brought no new route.
 //
 // Pure: the time and random numbers come in as values.
 #pragma once
@@ -34,6 +35,19 @@ struct dial_target {
   int64_t repeats = 0;           // answers in a row from `server_id`
   int64_t fruitless = 0;         // dials in a row that found no vacant place
   bool only_completes = false;   // adds routes to a connected server, and never reconnects it
+  size_t hosts = 1;              // that its name stood for at the last connection
+  bool has_silent_host = false;  // one of several has failed a dial
+  bool finds_only_self = false;  // a search has ended with answers from this server
+
+  bool is_searched() const { return shared || hosts > 1; }
+  /// Returns whether the search has made all its quick dials.
+  bool has_searched() const;
+};
+
+/// What a search has found so far.
+struct search_state {
+  size_t peers = 0;
+  bool has_vacancy = false; // a known server still lacks a route
 };
 
 class dial_plan {
@@ -61,10 +75,11 @@ public:
   /// A server that has no route yet is said to be at this address.
   void suspect(std::string_view address, const std::function<bool(const dial_target&)>& is_taken,
                nanos now);
-  /// This server has answered itself. `may_be_shared`: other servers may answer there too.
-  void reached_self(dial_target& target, bool may_be_shared, nanos jitter, nanos now);
-  /// As `settle`, for a shared address. `incomplete`: a known server still lacks a route.
-  void search_on(dial_target& target, bool incomplete, nanos jitter, nanos now);
+  /// Plans the next dial after this server has answered itself at an address where others may
+  /// answer too.
+  void reached_self(dial_target& target, const search_state& cluster, nanos jitter, nanos now);
+  /// As `settle`, for a searched address.
+  void search_on(dial_target& target, const search_state& cluster, nanos jitter, nanos now);
   /// The connection is a route, or needless: dials again only if `again`.
   void settle(dial_target& target, bool again, nanos now);
   /// The connection failed before that. `jitter` is added to the wait, as in `lost`.

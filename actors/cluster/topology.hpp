@@ -66,6 +66,7 @@ public:
   /// A peer is connected to the other cluster that `about` names.
   virtual void on_gateway_gossip(const peer_info& /*about*/) {}
   virtual void log_error(std::string_view text) = 0;
+  virtual void log_warning(std::string_view text) = 0;
   /// A number in [0, bound), for jitter.
   virtual uint64_t random(uint64_t bound) = 0;
 

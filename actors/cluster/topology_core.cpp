@@ -153,8 +153,15 @@ void topology_core::on_introduction(link_id id, const peer_info& info, std::stri
   }
 }
 
-/// A list of routes usually names this server too. Only a lone address that is not plainly its own
-/// is worth more tries.
+void topology_core::on_connected(link_id link, const links::dialed_name& name) {
+  dial_target* const target = dials_.dialed_by(link);
+  if (target == nullptr) return;
+  target->hosts = name.hosts;
+  target->has_silent_host = name.hosts > 1 && (target->has_silent_host || name.has_silent_host);
+}
+
+/// A list of routes usually names this server too. Only a searched address is worth more tries, and
+/// a lone one that is not plainly its own.
 void topology_core::on_own_introduction(link_id id, nanos now) {
   const peer_info& self = settings_.self;
   if (dial_target* const target = dials_.dialed_by(id)) {
@@ -164,8 +171,13 @@ void topology_core::on_own_introduction(link_id id, nanos now) {
       return target->to.address == join_host_port(host, self.port);
     });
     const bool is_lone = target->configured && settings_.routes.size() == 1;
-    if (target->shared) settle(*target, false, now);
-    else dials_.reached_self(*target, is_lone && !is_own, jitter(), now);
+    if (target->is_searched() || (is_lone && !is_own))
+      dials_.reached_self(*target, search(), jitter(), now);
+    else dials_.drop(*target);
+    if (is_alone() && !std::exchange(has_logged_alone_, true))
+      port_.log_warning(
+          "This server has no peer: its routes lead only to itself. Start the others, "
+          "or correct `routes`");
   }
   end(id, closed_reason::duplicate_route, {}, now);
 }
@@ -179,7 +191,7 @@ bool topology_core::is_answered_by_another(const dial_target& target,
 }
 
 void topology_core::settle(dial_target& target, bool again, nanos now) {
-  if (target.shared && !again) dials_.search_on(target, peers_.has_vacancy(), jitter(), now);
+  if (target.is_searched() && !again) dials_.search_on(target, search(), jitter(), now);
   else dials_.settle(target, again, now);
 }
 
@@ -247,6 +259,7 @@ void topology_core::occupy(link_id id, link_state& link, remote_server& remote, 
   if (!had_pool_route || !link.slot.account.empty()) spread_word(link);
   if (!link.slot.account.empty()) tell_of_pinned_routes();
   if (!first) return;
+  has_logged_alone_ = false;
   if (!link.dialed && peers_.vacant(remote)) remote.routes_due = now + complete_within;
   port_.peers_changed();
   for (const peer_info& cluster : gateways_)
@@ -278,6 +291,7 @@ topology_core::missing_routes(const std::function<bool(link_id)>& is_open) const
     return std::ranges::any_of(peer.second.slots,
                                [&](const auto& slot) { return is_open(slot.second.route); });
   };
+  if (is_alone()) return {settings_.routes.front().address};
   std::vector<std::string> out;
   for (const dial_target& target : dials_.targets()) {
     const auto remote = peers_.all().find(target.server_id);
@@ -287,6 +301,13 @@ topology_core::missing_routes(const std::function<bool(link_id)>& is_open) const
     if (target.configured && !there) out.push_back(target.to.address);
   }
   return out;
+}
+
+bool topology_core::is_alone() const {
+  return !settings_.routes.empty() && peers_.all().empty()
+         && std::ranges::all_of(dials_.targets(), [](const dial_target& target) {
+              return !target.configured || (target.finds_only_self && target.failures == 0);
+            });
 }
 
 // -- gossip ---------------------------------------------------------------------------------------
@@ -488,7 +509,7 @@ void topology_core::on_deadline(nanos now) {
       dials_.drop(*target);
       continue;
     }
-    if (!target->shared && remote != nullptr && !peers_.vacant(*remote)) {
+    if (!target->is_searched() && remote != nullptr && !peers_.vacant(*remote)) {
       dials_.settle(*target, false, now);
       continue;
     }

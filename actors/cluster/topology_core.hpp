@@ -20,6 +20,7 @@
 #include "actors/cluster/dial_plan.hpp"
 #include "actors/cluster/peer_table.hpp"
 #include "actors/cluster/topology.hpp"
+#include "actors/links/dialed_name.hpp"
 
 namespace troupe::cluster {
 
@@ -36,6 +37,8 @@ public:
   void configure(topology_settings next, nanos now);
   /// Another server has connected.
   link_id accept();
+  /// A dial has connected.
+  void on_connected(link_id link, const links::dialed_name& name);
 
   /// The first INFO of a connection. `host` is its other end as the system sees it. The answer is
   /// `topology_port::admit` or `close`, possibly later.
@@ -77,6 +80,8 @@ public:
   std::string name_of(link_id link) const;
   /// Addresses in the configuration without a route to a server there that `is_open`.
   std::vector<std::string> missing_routes(const std::function<bool(link_id)>& is_open) const;
+  /// Returns whether routes are configured and all lead only to this server, which has no peer.
+  bool is_alone() const;
 
 private:
   struct link_state {
@@ -92,6 +97,7 @@ private:
   void on_own_introduction(link_id id, nanos now);
   bool is_answered_by_another(const dial_target& target, const peer_info& newcomer) const;
   void settle(dial_target& target, bool again, nanos now);
+  search_state search() const { return {peers_.all().size(), peers_.has_vacancy()}; }
   void admit_dialed(link_id id, link_state& link, nanos now);
   void admit_accepted(link_id id, link_state& link, nanos now);
   void occupy(link_id id, link_state& link, remote_server& remote, bool confirmed, nanos now);
@@ -114,6 +120,7 @@ private:
   std::map<link_id, link_state> links_;
   std::vector<peer_info> gateways_;
   uint64_t last_link_ = 0;
+  bool has_logged_alone_ = false; // since the last peer
 };
 
 } // namespace troupe::cluster

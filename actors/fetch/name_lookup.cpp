@@ -3,7 +3,9 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <exception>
+#include <random>
 #include <thread>
 
 #include "protocol/system_error.hpp"
@@ -20,7 +22,26 @@ host_addresses without_exception(const name_lookup::function& ask, const std::st
   }
 }
 
+bool is_of_ipv6(const std::string& address) { return address.contains(':'); }
+
+/// The system sorts the nearest address first, however the name server has shuffled them. Only its
+/// choice of the family stays.
+void shuffle_within_families(std::vector<std::string>& addresses) {
+  static thread_local std::minstd_rand numbers{std::random_device{}()};
+  const bool prefers_ipv6 = is_of_ipv6(addresses.front());
+  std::ranges::sort(addresses);
+  addresses.erase(std::ranges::unique(addresses).begin(), addresses.end());
+  std::ranges::shuffle(addresses, numbers);
+  std::ranges::stable_partition(
+      addresses, [&](const std::string& one) { return is_of_ipv6(one) == prefers_ipv6; });
+}
+
 } // namespace
+
+size_t count_hosts(const std::vector<std::string>& addresses) {
+  const auto of_ipv6 = static_cast<size_t>(std::ranges::count_if(addresses, is_of_ipv6));
+  return std::max(of_ipv6, addresses.size() - of_ipv6);
+}
 
 host_addresses system_addresses(const std::string& host) {
   addrinfo hints{};
@@ -37,6 +58,7 @@ host_addresses system_addresses(const std::string& host) {
         == 0)
       out.emplace_back(text);
   if (out.empty()) return error{errc::unavailable, "no such host"};
+  shuffle_within_families(out);
   return out;
 }
 

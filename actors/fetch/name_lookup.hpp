@@ -23,8 +23,12 @@ namespace troupe {
 /// As text, in the order in which they are to be tried.
 using host_addresses = result<std::vector<std::string>>;
 
-/// What the system says, of all address families. Blocks for as long as it likes.
+/// Asks the system, and blocks for as long as that takes. Returns the addresses of the preferred
+/// family first, and each family in a new random order.
 host_addresses system_addresses(const std::string& host);
+
+/// Returns how many hosts may stand behind these addresses, if each has one of either family.
+size_t count_hosts(const std::vector<std::string>& addresses);
 
 class name_lookup {
 public:

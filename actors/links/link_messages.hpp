@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/links/dialed_name.hpp"
 #include "actors/links/link_values.hpp"
 #include "actors/observe/cluster_snapshot.hpp"
 #include "actors/reactor/listening_socket.hpp"
@@ -24,6 +25,7 @@ namespace troupe::links {
 struct open_socket {
   std::unique_ptr<transport> socket;
   peer_address address;
+  dialed_name name{};
 };
 /// Another server has connected.
 using open_socket_ptr = std::shared_ptr<open_socket>;

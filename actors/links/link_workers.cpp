@@ -29,9 +29,9 @@ void link_workers::run(work kind, lane_job job) {
 
 result<open_socket> link_workers::connect(const std::string& address,
                                           std::chrono::nanoseconds patience) {
-  const result<int> fd = connect_route(address, patience);
-  if (!fd) return fd.error();
-  return open_socket{make_tcp_transport(*fd), peer_address_of(*fd)};
+  const result<connected_socket> got = connect_route(address, patience);
+  if (!got) return got.error();
+  return open_socket{make_tcp_transport(got->fd), peer_address_of(got->fd), got->name};
 }
 
 uint64_t link_workers::random_below(uint64_t bound) {

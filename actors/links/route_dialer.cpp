@@ -10,12 +10,17 @@
 #include <algorithm>
 #include <cerrno>
 #include <memory>
+#include <ranges>
 
+#include "actors/fetch/name_lookup.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/system_error.hpp"
 
 namespace troupe::links {
 namespace {
+
+/// Bounds the time of one dial. The next dial draws other addresses.
+constexpr int max_addresses_of_a_dial = 64;
 
 /// A socket, or -1 with errno.
 int connect_to(const addrinfo& to, int patience_ms) {
@@ -45,19 +50,30 @@ std::string why_not(int code) {
 
 } // namespace
 
-result<int> connect_route(const std::string& address, std::chrono::nanoseconds patience) {
+result<connected_socket> connect_route(const std::string& address,
+                                       std::chrono::nanoseconds patience) {
   const auto ms = static_cast<int>(std::clamp<int64_t>(patience.count() / 1'000'000, 1, INT32_MAX));
-  const size_t colon = address.rfind(':');
-  const std::string host = host_of(address);
+  const std::string host = host_of(address), port = address.substr(address.rfind(':') + 1);
+  const auto lookup_failure = [&](const std::string& why) {
+    return error{errc::unavailable, "lookup " + host + ": " + why};
+  };
+  const host_addresses all = system_addresses(host);
+  if (!all) return lookup_failure(all.error().context);
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const int rc = ::getaddrinfo(host.c_str(), address.substr(colon + 1).c_str(), &hints, &found);
-  if (rc != 0) return error{errc::unavailable, "lookup " + host + ": " + lookup_error_text(rc)};
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> guard(found, ::freeaddrinfo);
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next)
-    if (const int fd = connect_to(*one, ms); fd >= 0) return fd;
-  return error{errc::unavailable, "dial tcp " + address + ": " + why_not(errno)};
+  hints.ai_flags = AI_NUMERICHOST;
+  const size_t hosts = count_hosts(*all);
+  int failure = 0;
+  for (const std::string& one : *all | std::views::take(max_addresses_of_a_dial)) {
+    addrinfo* found = nullptr;
+    if (const int code = ::getaddrinfo(one.c_str(), port.c_str(), &hints, &found); code != 0)
+      return lookup_failure(lookup_error_text(code));
+    const std::unique_ptr<addrinfo, void (*)(addrinfo*)> guard(found, ::freeaddrinfo);
+    if (const int fd = connect_to(*found, ms); fd >= 0)
+      return connected_socket{fd, {hosts, hosts > 1 && failure != 0}};
+    failure = errno;
+  }
+  return error{errc::unavailable, "dial tcp " + address + ": " + why_not(failure)};
 }
 
 } // namespace troupe::links

@@ -4,12 +4,19 @@
 #include <chrono>
 #include <string>
 
+#include "actors/links/dialed_name.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe::links {
 
-/// Blocks until host:port is connected, for `patience` at each of its addresses. The socket is
-/// non-blocking.
-result<int> connect_route(const std::string& address, std::chrono::nanoseconds patience);
+struct connected_socket {
+  int fd = -1; // non-blocking; the caller owns it
+  dialed_name name;
+};
+
+/// Blocks until host:port is connected. Tries the name's addresses in a random order, for
+/// `patience` each.
+result<connected_socket> connect_route(const std::string& address,
+                                       std::chrono::nanoseconds patience);
 
 } // namespace troupe::links

@@ -6,93 +6,13 @@
 
 #include "actors/cluster/route_tally.hpp"
 #include "actors/cluster/topology_core.hpp"
+#include "test/actors/topology_script.hpp"
 #include "test/catch.hpp"
 
 using namespace troupe;
 using namespace troupe::cluster;
+using namespace troupe::topology_script;
 using namespace std::chrono_literals;
-
-namespace {
-
-using lines = std::vector<std::string>;
-
-std::string number_of(link_id id) { return std::to_string(static_cast<uint64_t>(id)); }
-
-peer_info peer_named(std::string id, std::string cluster = "west") {
-  peer_info info;
-  info.server_id = id;
-  info.server_name = "name of " + id;
-  info.cluster = std::move(cluster);
-  info.port = 6222;
-  return info;
-}
-
-class recorded_topology final : public topology_port {
-public:
-  explicit recorded_topology(topology_settings settings) : core(*this, std::move(settings)) {}
-
-  void dial(link_id link, const route_address& to) override { note("dial " + to.address, link); }
-  void admit(link_id link, const route_slot& slot) override {
-    note("admit " + slot.account + std::to_string(slot.index), link);
-  }
-  void close(link_id link, closed_reason why, std::string_view err) override {
-    note("close " + std::string(err.empty() ? to_text(why) : err), link);
-  }
-  void probe(link_id link) override { note("probe", link); }
-  void tell(link_id link, const peer_info& other) override {
-    const std::string route = other.server_id + other.route_account;
-    note("tell of " + route + " " + std::to_string(other.gossip), link);
-  }
-  void rename_cluster(std::string_view name) override {
-    did.push_back("cluster is " + std::string(name));
-  }
-  void peers_changed() override {}
-  void log_error(std::string_view text) override { did.push_back("log " + std::string(text)); }
-  uint64_t random(uint64_t) override { return 0; }
-
-  void note(std::string what, link_id link) {
-    did.push_back(std::move(what) + " #" + number_of(link));
-  }
-  lines events() { return std::exchange(did, {}); }
-
-  /// A server connects and introduces itself.
-  link_id arrive(const peer_info& who) {
-    const link_id link = core.accept();
-    core.on_introduction(link, who, "10.0.0.1", now);
-    return link;
-  }
-  lines at(nanos t) {
-    core.on_deadline(now = t);
-    return events();
-  }
-
-  nanos now{};
-  lines did;
-  topology_core core;
-};
-
-topology_settings server_m(int32_t pool = 0) {
-  topology_settings s;
-  s.self = peer_named("M");
-  s.self.route_pool_size = pool;
-  return s;
-}
-
-topology_settings server_m_dialing(const std::string& address, int32_t pool = 0) {
-  topology_settings s = server_m(pool);
-  s.routes.push_back({address, {}, {}});
-  return s;
-}
-
-peer_info with_pool(peer_info info, int32_t size, int32_t index = 0) {
-  info.route_pool_size = size;
-  info.route_pool_index = index;
-  return info;
-}
-
-bool is_any_route(link_id) { return true; }
-
-} // namespace
 
 TEST_CASE("topology: a route to oneself is closed and never dialed again", "[cluster]") {
   recorded_topology m(server_m_dialing("localhost:6222"));
@@ -101,6 +21,9 @@ TEST_CASE("topology: a route to oneself is closed and never dialed again", "[clu
   m.core.on_introduction(link_id{1}, peer_named("M"), "10.0.0.1", m.now);
   CHECK(m.events() == lines{"close Duplicate Route #1"});
   CHECK(m.core.deadline() == nanos::max());
+  CHECK(m.core.missing_routes(is_any_route) == lines{"localhost:6222"});
+  m.arrive(peer_named("A"));
+  CHECK(m.core.missing_routes(is_any_route).empty());
 }
 
 TEST_CASE("topology: a balancer is dialed until all servers behind it have their routes",
@@ -118,9 +41,11 @@ TEST_CASE("topology: a balancer is dialed until all servers behind it have their
     }
   };
   const auto routes_to = [&](const char* id) { return m.core.peers().all().at(id).slots.size(); };
-  SECTION("unless this server alone answers there") {
+  SECTION("unless this server alone answers there, and has a peer") {
+    m.core.on_introduction(m.core.accept(), peer_named("A"), "10.0.0.1", m.now);
+    ++dials; // that connection has taken a number
     answer_in_turn({"M"});
-    CHECK(dials == 8);
+    CHECK(dials == 1 + 8);
   }
   SECTION("and again when a peer tells of a newcomer there, or a route is lost") {
     answer_in_turn({"M", "A", "B"});
