@@ -16,6 +16,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/ocsp/responder_request.hpp"
 #include "actors/reactor/tls_authorities.hpp"
+#include "actors/reactor/tls_chain_rules.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "protocol/time_text.hpp"
 
@@ -36,6 +37,7 @@ x509_ptr issuer_by_chain(X509* cert, const std::vector<x509_ptr>& trusted) {
   if (trusted.empty()) trust_system_authorities(store.get());
   for (const x509_ptr& one : trusted) X509_STORE_add_cert(store.get(), one.get());
   X509_STORE_set_flags(store.get(), X509_V_FLAG_PARTIAL_CHAIN);
+  judge_chains_as_go(store.get());
   if (X509_STORE_CTX_init(ctx.get(), store.get(), cert, nullptr) != 1
       || X509_verify_cert(ctx.get()) != 1)
     return nullptr;

@@ -6,9 +6,10 @@
 #include <openssl/x509v3.h>
 
 #include <chrono>
-#include <cstring>
 #include <optional>
 #include <string>
+
+#include "actors/reactor/tls_server_name.hpp"
 
 namespace troupe {
 
@@ -33,11 +34,6 @@ result<void> choice_problem() {
   return error{errc::malformed, reason ? reason : "unknown"};
 }
 
-/// Whether the certificate speaks for the name that the client asks for; it may ask for none.
-bool speaks_for(X509* cert, const char* name) {
-  return !name || X509_check_host(cert, name, std::strlen(name), X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
-}
-
 /// Before TLS 1.3 a suite says with which kind of key the server proves who it is.
 bool has_suite_for(SSL* ssl, EVP_PKEY* key) {
   if (!SSL_is_server(ssl) || SSL_version(ssl) >= TLS1_3_VERSION) return true;
@@ -50,7 +46,7 @@ bool has_suite_for(SSL* ssl, EVP_PKEY* key) {
 
 bool fits(SSL* ssl, const own_certificate& one, const char* name) {
   X509* cert = one.chain.certs[0].get();
-  if (!speaks_for(cert, name) || !has_suite_for(ssl, one.chain.key.get())) return false;
+  if ((name && !is_valid_for(cert, name)) || !has_suite_for(ssl, one.chain.key.get())) return false;
   const chain_view rest(one.chain);
   const int flags = SSL_check_chain(ssl, cert, one.chain.key.get(), rest.stack);
   return (flags & CERT_PKEY_VALID) != 0;

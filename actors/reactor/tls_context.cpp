@@ -10,6 +10,7 @@
 #include <new>
 
 #include "actors/reactor/tls_authorities.hpp"
+#include "actors/reactor/tls_chain_rules.hpp"
 #include "actors/reactor/tls_choice.hpp"
 #include "config/tls_names.hpp"
 
@@ -120,6 +121,7 @@ result<void> choose_algorithms(SSL_CTX* ctx, const config::tls_options& o) {
 /// Where trust in clients' certificates begins, and what is asked of clients.
 result<void> choose_peers(SSL_CTX* ctx, const config::tls_options& o, tls_purpose purpose) {
   X509_STORE* store = SSL_CTX_get_cert_store(ctx);
+  judge_chains_as_go(store);
   if (!o.ca_file.empty()) {
     auto authorities = load_authorities(o.ca_file);
     if (!authorities) return authorities.error();

@@ -8,8 +8,11 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <string_view>
 
+#include "actors/reactor/tls_chain_rules.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/host_pattern.hpp"
 #include "protocol/host_port.hpp"
 
 namespace troupe {
@@ -29,16 +32,22 @@ const server_names& names_of(const SSL* ssl) {
   return *static_cast<const server_names*>(SSL_get_ex_data(ssl, names_index()));
 }
 
-/// As Go: a certificate's subject is no name of a server.
-bool is_valid_for(X509* cert, const std::string& name) {
-  constexpr unsigned rules =
-      X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
-  if (is_ip_address(name)) return X509_check_ip_asc(cert, name.c_str(), 0) == 1;
-  return X509_check_host(cert, name.data(), name.size(), rules, nullptr) == 1;
+using alternative_names = std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)>;
+
+alternative_names alternative_names_of(X509* cert) {
+  return {
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(cert, NID_subject_alt_name, nullptr, nullptr)),
+      &GENERAL_NAMES_free};
+}
+
+std::string_view bytes_of_name(const ASN1_STRING* value) {
+  return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
+          static_cast<size_t>(ASN1_STRING_length(value))};
 }
 
 int check_name(int good, X509_STORE_CTX* store) {
-  if (good != 1 || X509_STORE_CTX_get_error_depth(store) != 0) return good;
+  if (good != 1) return verify_as_go(good, store);
+  if (X509_STORE_CTX_get_error_depth(store) != 0) return 1;
   const auto* ssl = static_cast<const SSL*>(
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   X509* const cert = X509_STORE_CTX_get_current_cert(store);
@@ -50,23 +59,18 @@ int check_name(int good, X509_STORE_CTX* store) {
 }
 
 std::string name_text(const GENERAL_NAME& name) {
-  if (name.type != GEN_DNS && name.type != GEN_IPADD) return {};
-  const ASN1_STRING* const value = name.type == GEN_DNS ? name.d.dNSName : name.d.iPAddress;
-  const unsigned char* const bytes = ASN1_STRING_get0_data(value);
-  const int size = ASN1_STRING_length(value);
-  if (name.type == GEN_DNS)
-    return go_quote(std::string(reinterpret_cast<const char*>(bytes), static_cast<size_t>(size)));
+  if (name.type == GEN_DNS) return go_quote(bytes_of_name(name.d.dNSName));
+  if (name.type != GEN_IPADD) return {};
+  const std::string_view bytes = bytes_of_name(name.d.iPAddress);
   std::array<char, INET6_ADDRSTRLEN> text{};
-  const bool four = size == sizeof(in_addr);
-  if (four || size == sizeof(in6_addr))
-    ::inet_ntop(four ? AF_INET : AF_INET6, bytes, text.data(), text.size());
+  const bool four = bytes.size() == sizeof(in_addr);
+  if (four || bytes.size() == sizeof(in6_addr))
+    ::inet_ntop(four ? AF_INET : AF_INET6, bytes.data(), text.data(), text.size());
   return text.data();
 }
 
 std::string names_in(X509* cert) {
-  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> all(
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(cert, NID_subject_alt_name, nullptr, nullptr)),
-      &GENERAL_NAMES_free);
+  const alternative_names all = alternative_names_of(cert);
   std::string out;
   const int count = all ? sk_GENERAL_NAME_num(all.get()) : 0;
   for (int i = 0; i < std::min(count, names_shown_max); ++i) {
@@ -77,6 +81,16 @@ std::string names_in(X509* cert) {
 }
 
 } // namespace
+
+bool is_valid_for(X509* cert, const std::string& name) {
+  if (is_ip_address(name)) return X509_check_ip_asc(cert, name.c_str(), 0) == 1;
+  const alternative_names all = alternative_names_of(cert);
+  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {
+    const GENERAL_NAME& one = *sk_GENERAL_NAME_value(all.get(), i);
+    if (one.type == GEN_DNS && matches_host(bytes_of_name(one.d.dNSName), name)) return true;
+  }
+  return false;
+}
 
 void expect_server(SSL* ssl, const server_names& names, bool insecure) {
   SSL_set_connect_state(ssl);

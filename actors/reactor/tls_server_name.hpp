@@ -1,5 +1,4 @@
-// Whether the certificate of a server that was dialed speaks for a name of that server. Private to
-// tls_transport.cpp.
+// Whether a certificate is valid for a name of a server. Private to the TLS files of this folder.
 #pragma once
 
 #include <openssl/types.h>
@@ -8,6 +7,10 @@
 #include <vector>
 
 namespace troupe {
+
+/// Returns whether the certificate is valid for a host or an address. As in Go, its subject does
+/// not count.
+bool is_valid_for(X509* cert, const std::string& name);
 
 /// Makes `ssl` the side that dials. It asks for the first host among `names`, which outlive it, and
 /// takes a certificate for any of them; `insecure`: any certificate at all.
