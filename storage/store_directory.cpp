@@ -9,11 +9,10 @@
 #include <utility>
 
 #include "storage/journal.hpp"
+#include "storage/stream_folder.hpp"
 
 namespace troupe::storage {
 namespace {
-
-constexpr std::string_view removed_suffix = ".removed";
 
 uint64_t random_id() {
   uint64_t id = 0;
@@ -48,8 +47,8 @@ result<void> check_linked_streams(file_system& files, const std::string& root) {
   const auto entries = files.list(root + "/streams");
   if (!entries) return entries.error();
   for (const directory_entry& entry : *entries) {
-    if (entry.is_directory || entry.name.ends_with(removed_suffix)) continue;
     const std::string link = root + "/streams/" + entry.name;
+    if (entry.is_directory || is_remnant(files, link)) continue;
     if (const auto inside = files.list(link); inside && !inside->empty()) continue;
     const auto is_needed = journal_mentions(files, root, "streams/" + entry.name + '/');
     if (!is_needed) return is_needed.error();
@@ -118,9 +117,9 @@ result<void> store_directory::check_streams() const {
   const auto entries = files_.list(path_ + "/streams");
   if (!entries) return entries.error();
   for (const directory_entry& entry : *entries) {
-    const std::string path = path_ + "/streams/" + entry.name + "/meta";
+    const std::string folder = path_ + "/streams/" + entry.name, path = folder + "/meta";
     const auto bytes = read_file(files_, path);
-    if (!bytes || entry.name.ends_with(removed_suffix)) continue;
+    if (!bytes || is_remnant(files_, folder)) continue;
     const auto meta = decode_stream_meta(*bytes, keys_);
     if (!meta && meta.error().code != errc::malformed)
       return error{meta.error().code, path + ": " + meta.error().context};
@@ -158,7 +157,7 @@ result<void> store_directory::read_streams() {
 
 result<void> store_directory::read_stream(const directory_entry& entry) {
   const std::string path = path_ + "/streams/" + entry.name;
-  if (entry.name.ends_with(removed_suffix)) return remove_tree(files_, path);
+  if (is_remnant(files_, path)) return remove_remnant(files_, path);
   if (!entry.is_directory) {
     // A symbolic link may lead to a folder on another disk. An empty one is an unmounted disk
     // rather than an interrupted creation.
@@ -206,7 +205,7 @@ result<std::string> store_directory::move_to_quarantine(const std::string& path,
   std::string target = name, earlier;
   for (int i = 2; is_taken(target); ++i)
     earlier = std::exchange(target, name + "." + std::to_string(i));
-  if (auto done = files_.rename(path, folder + "/" + target); !done) {
+  if (auto done = move_stream_folder(files_, path, folder + "/" + target); !done) {
     if (done.error().code != errc::not_found || earlier.empty()) return done.error();
     target = earlier; // that attempt has failed behind the rename
   }
@@ -243,13 +242,7 @@ result<void> store_directory::update(const stream_meta& meta) {
 }
 
 result<void> store_directory::remove(uint64_t id) {
-  const std::string path = directory_of(id);
-  const std::string gone = path + std::string{removed_suffix};
-  // An earlier attempt may have failed behind the rename.
-  if (auto done = files_.rename(path, gone); !done)
-    if (done.error().code != errc::not_found || !files_.list(gone)) return done;
-  if (auto done = files_.sync_directory(path_ + "/streams"); !done) return done;
-  return remove_tree(files_, gone);
+  return remove_stream_folder(files_, directory_of(id));
 }
 
 result<std::string> store_directory::quarantine(uint64_t id, std::string_view reason) {

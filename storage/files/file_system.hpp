@@ -75,7 +75,8 @@ public:
   virtual result<std::shared_ptr<file>> open_cached(const std::string& /*path*/) {
     return error{errc::unavailable, "would wait"};
   }
-  /// Replaces what `to` names, in one step. Folders, too.
+  /// Replaces what `to` names, in one step. Folders, too; `unsupported` if the system cannot move
+  /// this one, as overlayfs cannot move a folder of a container's image.
   virtual result<void> rename(const std::string& from, const std::string& to) = 0;
   /// A file, or an empty folder.
   virtual result<void> remove(const std::string& path) = 0;

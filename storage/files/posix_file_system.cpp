@@ -357,8 +357,13 @@ result<std::shared_ptr<file>> posix_file_system::open_cached(const std::string& 
 }
 
 result<void> posix_file_system::rename(const std::string& from, const std::string& to) {
-  if (::rename(from.c_str(), to.c_str()) != 0) return failure("renaming " + from + " to", to);
-  return {};
+  if (::rename(from.c_str(), to.c_str()) == 0) return {};
+  const int cause = errno;
+  error why = failure("renaming " + from + " to", to, cause);
+  struct stat about{};
+  if (cause == EXDEV && ::lstat(from.c_str(), &about) == 0 && S_ISDIR(about.st_mode))
+    why.code = errc::unsupported;
+  return why;
 }
 
 result<void> posix_file_system::remove(const std::string& path) {
@@ -401,8 +406,8 @@ result<void> posix_file_system::sync_directory(const std::string& path) {
 uint64_t posix_file_system::free_bytes(const std::string& directory) {
   struct statfs about{};
   if (::statfs(directory.c_str(), &about) != 0 || about.f_blocks == 0) return UINT64_MAX;
-  const uint64_t blocks = ::geteuid() == 0 ? about.f_bfree : about.f_bavail;
-  return blocks * static_cast<uint64_t>(about.f_frsize);
+  // Without the reserved blocks also for root, who cannot use them in a rootless container.
+  return about.f_bavail * static_cast<uint64_t>(about.f_frsize);
 }
 
 result<std::shared_ptr<void>> posix_file_system::lock(const std::string& path) {

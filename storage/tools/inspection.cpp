@@ -10,6 +10,7 @@
 #include "protocol/json/writer.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/journal.hpp"
+#include "storage/stream_folder.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -21,8 +22,8 @@ result<std::vector<inspected_stream>> list_streams(const tool_context& tool,
   if (!entries) return entries.error();
   std::vector<inspected_stream> streams;
   for (const directory_entry& entry : *entries) {
-    if (entry.name.ends_with(".removed")) continue;
     const std::string directory = root + "/streams/" + entry.name;
+    if (is_remnant(*tool.files, directory)) continue;
     const auto bytes = read_file(*tool.files, directory + "/meta");
     const auto meta = bytes ? decode_stream_meta(*bytes, tool.keys) : bytes.error();
     if (!meta && meta.error().code == errc::unauthorized)

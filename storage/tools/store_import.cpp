@@ -14,6 +14,7 @@
 #include "storage/import/go_stream.hpp"
 #include "storage/source_checkpoint.hpp"
 #include "storage/store_directory.hpp"
+#include "storage/stream_folder.hpp"
 #include "storage/tools/cluster_gaps.hpp"
 #include "storage/tools/dry_run_file_system.hpp"
 #include "storage/tools/import_record.hpp"
@@ -155,7 +156,8 @@ private:
     const std::string folder = context_.into.path() + "/replaced" + from.substr(from.rfind('/'));
     const auto aside = store_directory::open(*tool_.files, folder, tool_.keys);
     if (!aside) return aside.error();
-    if (auto done = tool_.files->rename(from, (*aside)->directory_of(known.id)); !done) return done;
+    if (auto done = move_stream_folder(*tool_.files, from, (*aside)->directory_of(known.id)); !done)
+      return done;
     tool_.print(label_ + "the store's stream of this name is now in " + folder
                 + ", a store_dir of its own");
     if (auto done = tool_.files->sync_directory((*aside)->path() + "/streams"); !done) return done;

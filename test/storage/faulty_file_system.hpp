@@ -35,6 +35,7 @@ public:
   bool has_descriptors = true;
   bool can_allocate = true; // otherwise allocate() succeeds and reserves nothing
   bool fails_reads = false; // with EIO
+  bool moves_folders = true;
 
   uint64_t syncs = 0, reads = 0, read_bytes = 0;
   bool is_cached = false;        // no read would have to wait
@@ -116,6 +117,8 @@ public:
   }
   result<void> rename(const std::string& from, const std::string& to) override {
     if (!works()) return stopped();
+    if (folders_.contains(from) && !moves_folders)
+      return error{errc::unsupported, from + ": invalid cross-device link"};
     if (folders_.contains(from)) move_folder(from, to);
     else if (names_.contains(from)) change({to, from, names_[from]});
     else return missing(from);

@@ -1,5 +1,6 @@
 #include "storage/store_directory.hpp"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <string>
@@ -238,5 +239,51 @@ TEST_CASE("store directory: a stream's folder may be a symbolic link") {
     std::filesystem::remove(target + "/meta");
     CHECK(open_root()->streams().empty());
     CHECK(files.list(root.path + "/troupe/quarantine").value().size() == 1);
+  }
+}
+
+TEST_CASE("store directory: a crash leaves no part of a stream whose folder cannot be renamed") {
+  const bool deletes = GENERATE(true, false);
+  for (uint64_t stop = 1;; ++stop) {
+    CAPTURE(deletes, stop);
+    troupe::storage::test::faulty_file_system files{stop};
+    files.moves_folders = false;
+    auto store = open(files);
+    const uint64_t id = store->create("A", "S", "{}", 1).value().id;
+    const std::string folder = store->directory_of(id);
+    for (const char* name : {"/1.seg", "/z.seg"})
+      REQUIRE(replace_file(files, folder + name, "messages"));
+    files.stop_after = files.calls() + stop;
+    const bool is_done = deletes ? static_cast<bool>(store->remove(id))
+                                 : static_cast<bool>(store->quarantine(id, "damaged"));
+    store.reset();
+    files.crash();
+    store = open(files);
+    const auto segments = std::ranges::count_if(
+        files.paths(), [](const std::string& path) { return path.ends_with(".seg"); });
+    if (store->streams().empty()) {
+      CHECK(files.list("js/troupe/streams").value().empty());
+      CHECK(segments == (deletes ? 0 : 2));
+    } else {
+      CHECK_FALSE(is_done);
+      CHECK(files.list(folder).value().size() == 3);
+    }
+    if (deletes) CHECK(store->notes().empty());
+    if (is_done) break;
+  }
+}
+
+TEST_CASE("store directory: a removal in place can be repeated after any failed sync") {
+  for (uint64_t call = 0;; ++call) {
+    CAPTURE(call);
+    troupe::storage::test::faulty_file_system files{1};
+    files.moves_folders = false;
+    const auto store = open(files);
+    const uint64_t id = store->create("A", "S", "{}", 1).value().id;
+    files.fail_sync_after = files.calls() + call;
+    if (store->remove(id)) break;
+    files.fail_sync_after = UINT64_MAX;
+    REQUIRE(store->remove(id));
+    CHECK(files.list("js/troupe/streams").value().empty());
   }
 }
