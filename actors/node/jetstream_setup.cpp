@@ -23,6 +23,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/raft/raft_network.hpp"
+#include "actors/reactor/processors.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/workers/own_thread.hpp"
 #include "config/feature_flags.hpp"
@@ -86,7 +87,7 @@ void apply_feature_flags(jetstream::subject_formats& formats,
 void apply_catchup_limit(raft::memory_budget& budget, const config::server_options& options) {
   const std::int64_t most = options.js.max_outstanding_catchup;
   budget.set_most_catchup(most > 0 ? static_cast<std::uint64_t>(most)
-                                   : raft::memory_budget::usual_bytes);
+                                   : fit_to_memory(raft::memory_budget::usual_bytes, 16));
 }
 
 /// A leaf node without a cluster goes by its own name, as at its hub.
@@ -133,6 +134,8 @@ make_cluster_tools(const jetstream_service::environment& env,
   tools->is_lame_duck = {env.context, &node.lame_duck};
   tools->cut_off = {env.context, &node.roster.cut_off};
   tools->board = std::make_shared<jetstream::cluster_board>(tools->self, network.system_account);
+  constexpr std::uint64_t usual = raft::memory_budget::usual_bytes;
+  network.memory = std::make_shared<raft::memory_budget>(usual, fit_to_memory(usual, 16));
   apply_catchup_limit(*network.memory, *policy->options);
   network.drivers = env.drivers;
   network.id = client_id{node.next_client_id++};
@@ -194,8 +197,12 @@ make_stream_tools(const config::server_options& options, const jetstream_service
   tools.sync_interval = js.sync_interval;
   if (js.max_buffered_msgs > 0)
     tools.most_waiting_messages = static_cast<std::uint64_t>(js.max_buffered_msgs);
-  if (js.max_buffered_size > 0)
-    tools.most_waiting_bytes = static_cast<std::uint64_t>(js.max_buffered_size);
+  const std::uint64_t two_messages = 2 * static_cast<std::uint64_t>(options.max_payload);
+  tools.most_waiting_bytes =
+      js.max_buffered_size > 0
+          ? static_cast<std::uint64_t>(js.max_buffered_size)
+          : std::clamp(two_messages, fit_to_memory(tools.most_waiting_bytes, 16),
+                       tools.most_waiting_bytes);
   return {owner, &tools};
 }
 
@@ -214,6 +221,8 @@ jetstream::stream_facts make_stream_facts(const node_policy& policy, const std::
   facts.batches->total = js.batch.max_inflight_total;
   facts.batches->messages = js.batch.max_msgs;
   facts.batches->timeout = js.batch.timeout;
+  facts.batches->node_bytes = static_cast<std::int64_t>(
+      fit_to_memory(static_cast<std::uint64_t>(facts.batches->node_bytes), 8));
   return facts;
 }
 

@@ -4,9 +4,13 @@
 #include <sys/sysinfo.h>
 
 #include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdlib>
 #include <fstream>
-#include <string_view>
+#include <memory>
 #include <thread>
+#include <utility>
 
 namespace troupe {
 
@@ -84,12 +88,34 @@ std::uint64_t cgroup_memory(const std::string& memberships, const std::string& r
   return least_limit(memberships, root, "memory", memory_of_group);
 }
 
+std::uint64_t go_memory_limit(std::string_view text) {
+  constexpr std::array<std::pair<std::string_view, unsigned>, 6> shifts{
+      {{"", 0}, {"B", 0}, {"KiB", 10}, {"MiB", 20}, {"GiB", 30}, {"TiB", 40}}};
+  const char* const end = std::to_address(text.end());
+  std::uint64_t number = 0;
+  const auto [rest, failure] = std::from_chars(std::to_address(text.begin()), end, number);
+  if (failure != std::errc{}) return 0;
+  for (const auto& [unit, shift] : shifts)
+    if (unit == std::string_view(rest, end) && number <= UINT64_MAX >> shift)
+      return number << shift;
+  return 0;
+}
+
 std::uint64_t usable_memory() {
   struct sysinfo machine{};
-  const std::uint64_t allowed = cgroup_memory();
-  if (::sysinfo(&machine) != 0) return allowed;
-  const std::uint64_t all = std::uint64_t{machine.totalram} * machine.mem_unit;
-  return allowed > 0 ? std::min(allowed, all) : all;
+  std::uint64_t least =
+      ::sysinfo(&machine) == 0 ? std::uint64_t{machine.totalram} * machine.mem_unit : 0;
+  const char* const of_go = std::getenv("GOMEMLIMIT");
+  for (const std::uint64_t limit :
+       {cgroup_memory(), go_memory_limit(of_go != nullptr ? of_go : "")})
+    if (limit > 0 && (least == 0 || limit < least)) least = limit;
+  return least;
+}
+
+std::uint64_t fit_to_memory(std::uint64_t usual, std::uint64_t parts) {
+  constexpr std::uint64_t least = 4 << 20; // a mistyped limit must not stop all work
+  const std::uint64_t all = usable_memory();
+  return all == 0 ? usual : std::min(usual, std::max(all / parts, least));
 }
 
 int usable_processors() {

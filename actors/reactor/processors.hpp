@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace troupe {
 
@@ -25,7 +26,15 @@ int cgroup_processors(const std::string& memberships, const std::string& root);
 std::uint64_t cgroup_memory(const std::string& memberships = "/proc/self/cgroup",
                             const std::string& root = "/sys/fs/cgroup");
 
-/// Returns the bytes of the machine's memory, or less if its cgroups allow less; 0 if unknown.
+/// Returns the bytes of a value of GOMEMLIMIT, such as "512MiB"; 0 for "off" and other texts.
+std::uint64_t go_memory_limit(std::string_view text);
+
+/// Returns the least of the machine's memory, its cgroups' limit and GOMEMLIMIT, in bytes; 0 if
+/// none is known.
 std::uint64_t usable_memory();
+
+/// Returns the default of a budget: `usual` bytes, or one of `parts` of the usable memory if that
+/// is less. Reads files.
+std::uint64_t fit_to_memory(std::uint64_t usual, std::uint64_t parts);
 
 } // namespace troupe

@@ -8,6 +8,7 @@
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
+#include "actors/reactor/processors.hpp"
 #include "actors/routing/exchange.hpp"
 #include "actors/routing/message_trace.hpp"
 #include "actors/routing/shard_actor.hpp"
@@ -26,13 +27,19 @@ constexpr std::chrono::seconds sender_idle_after{1}, sender_report_interval{1};
 /// For the receipt that tells of a move, which the end of the interest overtakes.
 constexpr std::chrono::seconds wait_for_last_receipt{1};
 constexpr std::size_t sender_pauses_from_bytes = 16 << 20, sender_pauses_from_count = 50'000;
-constexpr std::size_t most_bytes_of_sender = 128 << 20, most_bytes_of_senders = 256 << 20;
-/// Messages for the streams of importing accounts have a budget of their own.
-constexpr std::size_t max_bytes_of_import = 64 << 20, max_bytes_of_imports = 256 << 20;
 constexpr std::chrono::milliseconds import_stalls_after{300};
 /// The budget counts in whole steps, so a busy stream cannot shut out the quiet ones.
 constexpr std::size_t sender_budget_step = 64 << 10;
 constexpr std::size_t most_broken_objects = 256;
+
+/// Returns the budget of all senders of the node. Messages for the streams of importing accounts
+/// have another of that size.
+std::size_t max_held_bytes() {
+  static const std::size_t bytes = fit_to_memory(256 << 20, 8);
+  return bytes;
+}
+std::size_t most_bytes_of_sender() { return max_held_bytes() / 2; }
+std::size_t max_bytes_of_import() { return max_held_bytes() / 4; }
 
 std::atomic<std::size_t> bytes_of_senders{0}, bytes_of_imports{0};
 std::atomic<int> waiting_senders{0};
@@ -196,16 +203,15 @@ void publish_sender::count_bytes(stream& one) {
 bool publish_sender::has_room(const stream& one) const {
   if (one.counted_bytes == 0) return true;
   if (one.is_import)
-    return one.counted_bytes < max_bytes_of_import && bytes_of_imports < max_bytes_of_imports;
-  return counted_bytes_ < most_bytes_of_sender && bytes_of_senders < most_bytes_of_senders;
+    return one.counted_bytes < max_bytes_of_import() && bytes_of_imports < max_held_bytes();
+  return counted_bytes_ < most_bytes_of_sender() && bytes_of_senders < max_held_bytes();
 }
 
 bool publish_sender::is_short_of_room(const stream& one) const {
-  if (one.is_import)
-    return one.counted_bytes > 0 && bytes_of_imports > max_bytes_of_imports / 4 * 3;
+  if (one.is_import) return one.counted_bytes > 0 && bytes_of_imports > max_held_bytes() / 4 * 3;
   return one.counted_bytes > 0
-         && (counted_bytes_ > most_bytes_of_sender / 2
-             || bytes_of_senders > most_bytes_of_senders / 4 * 3);
+         && (counted_bytes_ > most_bytes_of_sender() / 2
+             || bytes_of_senders > max_held_bytes() / 4 * 3);
 }
 
 leader_interest publish_sender::interest_in(const stream& one) const {

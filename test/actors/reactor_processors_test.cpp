@@ -85,3 +85,12 @@ TEST_CASE("processors: the narrowest cgroup limits the memory too", "[reactor]")
   groups.write("memory/c/memory.limit_in_bytes", "1048576\n");
   CHECK(limit("4:cpu:/a\n5:memory:/c\n") == 1 << 20);
 }
+
+TEST_CASE("processors: GOMEMLIMIT has the units of Go", "[reactor]") {
+  CHECK(go_memory_limit("1000") == 1000);
+  CHECK(go_memory_limit("1000B") == 1000);
+  CHECK(go_memory_limit("512MiB") == 512 << 20);
+  CHECK(go_memory_limit("3TiB") == std::uint64_t{3} << 40);
+  for (const char* none : {"", "off", "MiB", "-1", "1MB", "1.5GiB", "1 GiB", "99999999TiB"})
+    CHECK(go_memory_limit(none) == 0);
+}

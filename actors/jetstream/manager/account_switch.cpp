@@ -1,12 +1,12 @@
 #include "actors/jetstream/manager/account_switch.hpp"
 
 #include <sys/statvfs.h>
-#include <sys/sysinfo.h>
 
 #include <filesystem>
 #include <utility>
 
 #include "actors/jetstream/meta/migration_port.hpp"
+#include "actors/reactor/processors.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -16,8 +16,8 @@ std::int64_t three_quarters(std::uint64_t bytes) {
 }
 
 std::int64_t default_max_memory() {
-  struct sysinfo machine{};
-  return ::sysinfo(&machine) == 0 ? three_quarters(machine.totalram * machine.mem_unit) : -1;
+  const std::uint64_t all = usable_memory();
+  return all > 0 ? three_quarters(all) : -1;
 }
 
 /// The log and the spare file have their room in the last quarter.

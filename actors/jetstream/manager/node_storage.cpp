@@ -30,10 +30,7 @@ result<void> check_directories(const std::string& store_dir) {
 }
 
 std::size_t index_cache_bytes(std::int64_t configured) {
-  constexpr std::uint64_t usual = 64 << 20;
-  if (configured >= 0) return static_cast<std::size_t>(configured);
-  const std::uint64_t limit = cgroup_memory();
-  return limit == 0 ? usual : std::min(usual, limit / 16);
+  return configured >= 0 ? static_cast<std::size_t>(configured) : fit_to_memory(64 << 20, 16);
 }
 
 /// A file may outlive the storage. The reactor closes a descriptor itself if `most` of them wait,
@@ -143,7 +140,9 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   }
   out->opener = make_opener(*out, descriptors);
   auto directory = storage::store_directory::open(*out->disk, out->place.path, out->keys);
-  if (!directory) return error{directory.error().code, "JetStream: " + directory.error().context};
+  if (!directory)
+    return error{directory.error().code,
+                 "JetStream: " + directory.error().context + advice_on_owner(out->place)};
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
@@ -151,7 +150,8 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   if (can_replicate(options))
     if (auto ok = open_log(*out, options.js.max_storage); !ok)
-      return error{ok.error().code, "JetStream: " + ok.error().context};
+      return error{ok.error().code,
+                   "JetStream: " + ok.error().context + advice_on_owner(out->place)};
   if (can_replicate(options))
     if (auto ok = check_store_owner(*out, options.server_name); !ok) return ok.error();
   out->journal = std::make_unique<storage::journal>(*out->disk, out->directory->path(),

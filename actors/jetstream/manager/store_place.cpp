@@ -6,6 +6,7 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <string_view>
@@ -94,7 +95,33 @@ result<store_place> default_place() {
   return old;
 }
 
+std::string advice_on_owner_of(const std::filesystem::path& path) {
+  struct stat about = {};
+  if (::stat(path.c_str(), &about) != 0 || about.st_uid == ::geteuid()
+      || ::access(path.c_str(), R_OK | W_OK) == 0 || errno != EACCES)
+    return {};
+  return fmt::format(
+      ". \"{}\" belongs to uid {}, and this server runs as uid {}. Run `chown -R {}` "
+      "on the store's folder or volume, or run the server as uid {}",
+      path.string(), about.st_uid, ::geteuid(), ::geteuid(), about.st_uid);
+}
+
 } // namespace
+
+std::string advice_on_owner(const store_place& place) {
+  namespace fs = std::filesystem;
+  std::error_code failure;
+  fs::path folder = fs::absolute(place.path + "/troupe", failure);
+  const bool has_folder = fs::exists(folder, failure);
+  while (!fs::exists(folder, failure) && folder.has_relative_path())
+    folder = folder.parent_path();
+  std::string advice = advice_on_owner_of(folder);
+  if (!has_folder) return advice;
+  for (fs::recursive_directory_iterator at(folder, failure), end;
+       advice.empty() && !failure && at != end; at.increment(failure))
+    advice = advice_on_owner_of(at->path());
+  return advice;
+}
 
 result<store_place> find_store_place(const std::string& store_dir) {
   if (!store_dir.empty()) return place_in(store_dir);

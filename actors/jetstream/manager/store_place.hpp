@@ -20,4 +20,8 @@ struct store_place {
 /// Waits for the disk.
 result<store_place> find_store_place(const std::string& store_dir);
 
+/// Returns a remedy to append to an error, if another user's folder keeps this process from the
+/// store. Otherwise returns an empty text.
+std::string advice_on_owner(const store_place& place);
+
 } // namespace troupe::jetstream

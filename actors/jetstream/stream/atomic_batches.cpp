@@ -76,10 +76,11 @@ objection atomic_batches::admit(const std::string& id, const batch& to, incoming
                    publish_result::refusal(api_errc::atomic_publish_incomplete_batch));
   if (objection found = check_count(m, seq)) return abandon("large", std::move(*found));
   if (staged_bytes_ + bytes_to_stage(m) > max_stream_bytes
-      || !shared_bytes_.fits(bytes_to_stage(m), max_node_bytes))
-    return abandon("large", publish_result::refusal(
-                                api_errc::atomic_publish_too_large_batch,
-                                "open batches may hold 128 MiB per stream and 1 GiB per server"));
+      || !shared_bytes_.fits(bytes_to_stage(m), limits_.node_bytes))
+    return abandon("large",
+                   publish_result::refusal(api_errc::atomic_publish_too_large_batch,
+                                           "open batches may hold 128 MiB per stream and 1 GiB per "
+                                           "server, or an eighth of its memory"));
   return {};
 }
 
@@ -138,7 +139,8 @@ void atomic_batches::resume(staged_batches all, std::int64_t now) {
     if (id.size() > max_batch_id_bytes || staged_bytes_ + one.bytes > max_stream_bytes
         || open_.touch(id, now) != nullptr)
       continue;
-    batch* fresh = shared_bytes_.fits(one.bytes, max_node_bytes) ? open_.open(id, now) : nullptr;
+    batch* fresh =
+        shared_bytes_.fits(one.bytes, limits_.node_bytes) ? open_.open(id, now) : nullptr;
     if (fresh == nullptr) continue;
     count_bytes(one.bytes);
     *fresh = std::move(one);

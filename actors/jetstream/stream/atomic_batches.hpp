@@ -35,7 +35,7 @@ public:
   void resume(staged_batches all, std::int64_t now);
 
 private:
-  static constexpr std::int64_t max_stream_bytes = 128 << 20, max_node_bytes = 1 << 30;
+  static constexpr std::int64_t max_stream_bytes = 128 << 20;
 
   using batch = staged_batch;
 

@@ -41,6 +41,7 @@ struct batch_limits {
   std::int64_t total = 0;             // on the node: 1,000 atomic and 50,000 fast ones
   std::int64_t messages = 0;          // of an atomic batch: 1,000
   std::chrono::nanoseconds timeout{}; // without a message: 10 s
+  std::int64_t node_bytes = 1 << 30;  // of all atomic batches
 
   batch_usage node;
   /// Lives as long as this.
