@@ -1,6 +1,8 @@
 # A node in an image, built from this tree:
 #   docker build -f deploy/Dockerfile -t troupe --build-arg COMMIT=$(git rev-parse HEAD) .
 #   docker run --rm -p 4222:4222 -p 127.0.0.1:8222:8222 troupe
+ARG BASE=debian:trixie-slim
+
 FROM gcc:16-trixie AS build
 RUN apt-get -qq update && apt-get -qq -y install --no-install-recommends python3-venv \
     && python3 -m venv /opt/cmake && /opt/cmake/bin/pip install --quiet --no-cache-dir 'cmake==4.4.*' \
@@ -15,19 +17,28 @@ RUN bash -c 'source deploy/lib/common.sh \
     && configure release -DTROUPE_TESTS=OFF -DTROUPE_BENCH=OFF -DTROUPE_WERROR=OFF -DTROUPE_COMMIT=$COMMIT \
     && build release troupe \
     && cmake --install build/release --component gcc_runtime --prefix /out \
-    && strip --strip-debug build/release/troupe /out/lib/troupe/*'
+    && install -D build/release/troupe /out/bin/troupe \
+    && strip --strip-debug /out/bin/troupe /out/lib/troupe/*'
 
-FROM debian:trixie-slim
-COPY deploy /tmp/deploy
-RUN bash -c 'source /tmp/deploy/lib/common.sh && install_packages runtime' \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /tmp/deploy \
+FROM $BASE
+# Existing volumes belong to uid 999. A new named volume takes the owner and mode of the folder that it covers.
+RUN groupadd --system --gid 999 troupe \
+    && useradd --system --uid 999 --gid troupe --home-dir /data troupe \
+    && install -d -o troupe -g troupe -m 755 /data /backups \
+    && install -d -m 1777 /tmp/nats
+RUN --mount=type=bind,source=deploy,target=/mnt/deploy \
+    bash -c 'source /mnt/deploy/lib/common.sh && install_packages runtime image' \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
+    && for folder in / /etc/nats/ /usr/local/share/troupe/; do \
+         install -D -m 644 /mnt/deploy/image/nats-server.conf ${folder}nats-server.conf || exit; done \
     && ln -s troupe /usr/local/bin/nats-server \
-    && useradd --system --home-dir /data --create-home troupe
-COPY --from=build /src/build/release/troupe /usr/local/bin/troupe
-# GCC's runtime, which is newer than Debian's. The server's RPATH names this folder.
-COPY --from=build /out/lib/troupe /usr/local/lib/troupe
+    && ln -s usr/local/bin/troupe /nats-server
+# The server, and GCC's runtime, which is newer than Debian's.
+COPY --from=build /out/ /usr/local/
+COPY deploy/image/docker-entrypoint.sh /usr/local/bin/
 COPY deploy/healthcheck /usr/local/bin/troupe-healthcheck
-USER troupe
+# A number, which Kubernetes needs for runAsNonRoot.
+USER 999
 WORKDIR /data
 # Without store_dir, a new store goes there.
 ENV STATE_DIRECTORY=/data
@@ -36,5 +47,4 @@ EXPOSE 4222 8222
 # Failures do not count in the start period, in which a large store is recovered.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["troupe-healthcheck"]
 # PID 1 gets `docker stop`'s SIGTERM; lame duck instead: docker stop --signal SIGUSR2 -t 180
-ENTRYPOINT ["troupe"]
-CMD ["-m", "8222"]
+ENTRYPOINT ["docker-entrypoint.sh"]

@@ -10,7 +10,7 @@ from tools import TREE  # also puts the harness on the path
 from harness import toolbox
 
 # Of the values from which RECORDED was taken.
-VALUES_SHA256 = "9f6e0d72cbd499b145670efcf6d76dab6a63a78f64a3df9f57a645b2c3f89590"
+VALUES_SHA256 = "afbcf8ca2d245f9b00e87e2d3735ba543afa8303c11ea1acdf2007077691afce"
 PID_FILE, CONFIG_FILE, VOLUME = "/var/run/nats/nats.pid", "/etc/nats-config/nats.conf", "/data"
 PORT, MONITOR_PORT = 4222, 8222
 
@@ -36,7 +36,7 @@ def _recorded() -> Chart:
                     jetstream=dict(store_dir=VOLUME, max_file_store="<7Gi>", max_memory_store=0))
     config = json.dumps(settings, indent=2, sort_keys=True).replace('"<', "").replace('>"', "") + "\n"
     probes = dict(startup="/healthz", readiness="/healthz?js-server-only=true", liveness="/healthz?js-enabled-only=true")
-    return Chart(config, hosts, True, 1000, ["--config", CONFIG_FILE], probes, ["nats-server", f"-sl=ldm={PID_FILE}"],
+    return Chart(config, hosts, True, 999, ["--config", CONFIG_FILE], probes, ["nats-server", f"-sl=ldm={PID_FILE}"],
                  ["-pid", PID_FILE, "-config", CONFIG_FILE], 60)
 
 

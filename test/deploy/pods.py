@@ -1,5 +1,6 @@
 """Pods without Kubernetes. Each has a network namespace, an address, a read-only root and an unprivileged user, so that the
-chart's configuration runs unchanged. The caller must be in a network namespace of its own, which leads nowhere."""
+chart's configuration runs unchanged. With TROUPE_IMAGE the root is the image's, and otherwise has this machine's programs.
+The caller must be in a network namespace of its own, which leads nowhere."""
 
 import os
 import shutil
@@ -9,21 +10,22 @@ import subprocess
 from pathlib import Path
 
 from chart import CONFIG_FILE, MONITOR_PORT, PID_FILE, VOLUME, Chart
+from image import IMAGE
 from tools import die_with_parent, server_binary
 
 NETWORK = "192.0.2"  # reserved for examples
 BOOT = """
-root=$1 server=$2 address=$3 device=$4 writable=$5; shift 5
+root=$1 server=$2 address=$3 device=$4 writable=$5 borrowed=$6; shift 6
 ip link add eth0 type veth peer name "$device" netns $PPID
 nsenter -t $PPID -n ip link set "$device" master pods up
 ip address add "$address/24" dev eth0; ip link set eth0 up; ip link set lo up
 mount --bind "$root" "$root"
-for folder in /usr /bin /lib /lib64 /proc /sys; do
+for folder in $borrowed /proc /sys; do
   [ ! -e $folder ] || { mkdir -p "$root$folder"; mount --bind -o ro $folder "$root$folder"; }
 done
 for folder in $writable; do mount --bind "$root$folder" "$root$folder"; done
 for file in /dev/null /dev/urandom; do touch "$root$file"; mount --bind $file "$root$file"; done
-touch "$root/image/troupe"; mount --bind -o ro "$server" "$root/image/troupe"
+[ -z "$server" ] || { touch "$root/image/troupe"; mount --bind -o ro "$server" "$root/image/troupe"; }
 mount -o remount,bind,ro "$root"
 exec chroot "$root" "$@"
 """
@@ -43,15 +45,21 @@ class Pod:
         self.root, self.log = f"{folder}/{name}", Path(folder, f"{name}.log")
         self.environment = {"PATH": "/image:/usr/sbin:/usr/bin", "POD_NAME": name, "SERVER_NAME": name}
         self.as_user = ["setpriv", f"--reuid={chart.user}", f"--regid={chart.user}", "--clear-groups", "--no-new-privs", "--pdeathsig=KILL"]
-        for path in ("/image", "/dev", os.path.dirname(CONFIG_FILE)):
-            self.file(path).mkdir(parents=True)
-        self.file("/image/nats-server").symlink_to("troupe")
+        if IMAGE:
+            IMAGE.copy_to(self.root)
+            self.environment |= IMAGE.environment
+        else:
+            self.file("/image").mkdir(parents=True)
+            self.file("/image/nats-server").symlink_to("troupe")
+        for path in ("/dev", os.path.dirname(CONFIG_FILE)):
+            self.file(path).mkdir(parents=True, exist_ok=True)
         self.file("/etc/nsswitch.conf").write_text("hosts: files\n")
         self.replace(CONFIG_FILE, chart.config)
         self.new_volume()
 
     def file(self, path: str) -> Path:
-        return Path(self.root + path)
+        """Debian's /var/run is an absolute link, which would lead out of the root."""
+        return Path(self.root + path.replace("/var/run/", "/run/") if IMAGE else self.root + path)
 
     def replace(self, path: str, text: str) -> None:
         self.file(path + ".new").write_text(text)
@@ -70,10 +78,12 @@ class Pod:
         self.monitor = f"http://{self.address}:{MONITOR_PORT}"
         self.new_volume(os.path.dirname(PID_FILE))
         self.resolve([])
+        server, borrowed, entrypoint = ("", "", IMAGE.entrypoint) if IMAGE else (server_binary(), "/usr /bin /lib /lib64", ["troupe"])
+        writable = " ".join(str(self.file(path)).removeprefix(self.root) for path in (VOLUME, os.path.dirname(PID_FILE)))
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                ["unshare", "--net", "--mount", "sh", "-ec", BOOT, "boot", self.root, server_binary(), self.address, f"pod{Pod.started}",
-                 f"{VOLUME} {os.path.dirname(PID_FILE)}", *self.as_user, "troupe", *self.chart.args],
+                ["unshare", "--net", "--mount", "sh", "-ec", BOOT, "boot", self.root, server, self.address, f"pod{Pod.started}",
+                 writable, borrowed, *self.as_user, *entrypoint, *self.chart.args],
                 env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
 
     def resolve(self, pods: list["Pod"]) -> None:
