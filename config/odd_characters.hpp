@@ -3,6 +3,7 @@
 // lock out everybody who types the plain ones.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
