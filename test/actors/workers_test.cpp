@@ -127,7 +127,7 @@ TEST_CASE("lanes: an exception reaches its owner, and the next job runs") {
   lane.run({{}, [] { throw 1; }, tell});
   lane.run({{}, [] { throw 1; }, [](const error&) { throw 2; }});
   lane.run({{}, [&] { done.count_down(); }, tell});
-  done.wait();
+  spin_until([&] { return done.try_wait(); }); // `wait` acquires within libstdc++, unseen by TSan
   CHECK(told == std::vector<std::string>{"broken", "unknown exception"});
   CHECK(state_of("catalog").failed == failed + 4);
 }
