@@ -66,7 +66,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 # clang's quick code generator takes a third less time. Inlining only what makes the code smaller halves the rest.
 # Debian 13's ccache parts a plain -mllvm from its argument.
-set(TROUPE_QUICK_CLANG -fast-isel -optimize-regalloc=0 -inline-threshold=0 -inlinehint-threshold=0)
+# That generator drops some of the marks of a variable's lifetime, so variables must not share their stack slots.
+set(TROUPE_QUICK_CLANG -fast-isel -no-stack-coloring -optimize-regalloc=0 -inline-threshold=0 -inlinehint-threshold=0)
 list(TRANSFORM TROUPE_QUICK_CLANG PREPEND "SHELL:-Xclang -mllvm -Xclang ")
 list(APPEND TROUPE_QUICK_CLANG -fno-unroll-loops)
 if(TROUPE_SANITIZE)
