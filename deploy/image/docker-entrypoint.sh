@@ -2,14 +2,15 @@
 # The entry point of the image. It takes the commands of both official images of nats-server, and those of `troupe`.
 set -eu
 
+shipped=/usr/local/share/troupe/nats-server.conf
+
 # Prints the official default path at which the user has mounted a file, or else the path of the image's default.
 default_file() {
-  of_alpine=/etc/nats/nats-server.conf of_scratch=/nats-server.conf shipped=/usr/local/share/troupe/nats-server.conf
-  if [ ! -e "$of_alpine" ]; then
-    echo "$of_scratch"
-  elif cmp -s "$of_scratch" "$shipped" || cmp -s "$of_scratch" "$of_alpine"; then
+  of_alpine=/etc/nats/nats-server.conf of_scratch=/nats-server.conf
+  # A file that is missing or out of reach must fail the start, and not give way to one without logins.
+  if cmp -s "$of_scratch" "$shipped" || cmp -s "$of_scratch" "$of_alpine"; then
     echo "$of_alpine"
-  elif cmp -s "$of_alpine" "$shipped"; then
+  elif [ ! -e "$of_alpine" ] || cmp -s "$of_alpine" "$shipped"; then
     echo "$of_scratch"
   else
     echo "error: $of_alpine and $of_scratch are both mounted: choose one with -c FILE" >&2
@@ -21,13 +22,15 @@ default_file() {
 is_volume_of_root() {
   case $1 in '' | /*) return 1 ;; esac
   [ ! -e "$1" ] || return 1
-  folder=/${1#./}
+  folder=/${1#./}/jetstream
   while [ -n "$folder" ] && ! mountpoint -q "$folder"; do folder=${folder%/*}; done
   [ -n "$folder" ]
 }
 
 # Prints the value of the first plain `store_dir` in a configuration file.
-store_of() { sed -nE 's/#.*//; s/.*\bstore_?dir["'\'' :=]+([^"'\'' ,;}[:cntrl:]]+).*/\1/p' "$1" 2>/dev/null | head -n 1; }
+store_of() {
+  sed -nE 's,(#|(^|\s)//).*,,; s/.*\bstore(_?dir)?["'\'' :=]+([^"'\'' ,;}[:cntrl:]]+).*/\2/Ip' "$1" 2>/dev/null | head -n 1
+}
 
 # The official images work in /, and this one in /data. Succeeds if a relative path of the arguments is meant for /:
 # a configuration file that is only there, or a store on a volume that is mounted there.
@@ -37,7 +40,10 @@ has_path_from_root() {
     case $word in -*=*) flag=${word%%=*} word=${word#*=} ;; esac
     case $flag in
       -c | --c | -config | --config)
-        if [ ! -e "$word" ] && [ -f "/$word" ]; then return 0; fi
+        if [ ! -e "$word" ] && [ -f "/$word" ]; then
+          ! cmp -s "/$word" "$shipped" || echo "warning: /$word is the image's own file, which asks for no login" >&2
+          return 0
+        fi
         if [ -f "$word" ] && is_volume_of_root "$(store_of "$word")"; then return 0; fi
         ;;
       -sd | --sd | -store_dir | --store_dir) if is_volume_of_root "$word"; then return 0; fi ;;

@@ -85,6 +85,14 @@ class Commands(ToolCase):
         code, log = Container(self, mounts={"/etc/nats/nats-server.conf": file, "/nats-server.conf": self.write("b.conf", "")}).end()
         self.assertEqual((code, "choose one with -c" in log), (1, True), log)
 
+    def test_a_file_out_of_reach_does_not_give_way_to_the_default(self) -> None:
+        private = self.volume("private", 0)
+        Path(private, "nats-server.conf").write_text(LOGIN)
+        os.chmod(private, 0o700)
+        code, log = Container(self, mounts={"/etc/nats": private}).end()
+        self.assertEqual((code, "/etc/nats/nats-server.conf" in log), (1, True), log)
+        self.assertIn("asks for no login", Container(self, "-c", "nats-server.conf").log.read_text())
+
     def test_the_commands_of_the_official_images(self) -> None:
         mounts = {"/config/a.conf": self.write("login.conf", LOGIN)}
         for command in (["-c", "/config/a.conf"], ["--config=config/a.conf"], ["nats-server", "--config", "./config/a.conf"],
@@ -107,7 +115,7 @@ class Commands(ToolCase):
             self.assertTrue(Path(volume, inside, "troupe/store.meta").is_file(), (place, flags))
 
     def test_a_relative_store_of_a_file_is_on_the_volume(self) -> None:
-        file = self.write("a.conf", 'jetstream { store_dir: "storage" }')
+        file = self.write("a.conf", '// store_dir: /old\njetstream { Store: "storage" }')
         for number, command in enumerate(([], ["-c", "/etc/nats/nats-server.conf"])):
             volume = self.volume(f"volume{number}")
             Container(self, *command, mounts={"/storage": volume, "/etc/nats/nats-server.conf": file})
