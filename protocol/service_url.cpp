@@ -1,6 +1,7 @@
 #include "protocol/service_url.hpp"
 
 #include "protocol/text.hpp"
+#include "protocol/url.hpp"
 
 #include <arpa/inet.h>
 
@@ -18,51 +19,7 @@ bool is_ascii(char c) { return static_cast<unsigned char>(c) < 0x80; }
 
 std::string_view trimmed(std::string_view text) { return trim(text, " \t\r\n\v\f"); }
 
-/// How long the scheme at the front is, its colon not among it; nothing: there is none.
-std::optional<size_t> scheme_size(std::string_view text) {
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == ':') return i;
-    if (is_letter(text[i])) continue;
-    if (i == 0 || !(is_digit(text[i]) || text[i] == '+' || text[i] == '-' || text[i] == '.')) return {};
-  }
-  return {};
-}
-
-struct url_parts {
-  std::string_view scheme;
-  std::string_view user; // without the @
-  std::string_view host; // with its port
-  std::string_view path; // up to a query
-  std::string_view rest; // all behind the host, or behind the scheme if there is no host
-  std::string_view fragment;
-  bool has_user = false;
-  bool has_authority = false; // it may be empty
-};
-
-url_parts parts_of(std::string_view text) {
-  url_parts out;
-  if (const auto size = scheme_size(text)) {
-    out.scheme = text.substr(0, *size);
-    text.remove_prefix(*size + 1);
-  }
-  out.rest = text;
-  const size_t hash = std::min(text.find('#'), text.size());
-  out.fragment = text.substr(std::min(hash + 1, text.size()));
-  out.path = text.substr(0, std::min(hash, text.find('?')));
-  out.has_authority =
-    out.path.starts_with("//") && (!out.scheme.empty() || !out.path.starts_with("///"));
-  if (!out.has_authority) return out;
-  const size_t end = std::min(out.path.find('/', 2), out.path.size());
-  out.host = out.path.substr(2, end - 2);
-  out.path.remove_prefix(end);
-  out.rest.remove_prefix(end);
-  const size_t at = out.host.rfind('@');
-  if (at == std::string_view::npos) return out;
-  out.user = out.host.substr(0, at);
-  out.host.remove_prefix(at + 1);
-  out.has_user = true;
-  return out;
-}
+url_parts parts_of(std::string_view text) { return split_url(text, {.is_strict = true}); }
 
 /// Where ":port" begins; the host's size if there is none.
 size_t port_start(std::string_view host) {
@@ -162,14 +119,14 @@ std::optional<url_fault> find_url_fault(std::string_view text) {
   if (text.starts_with(':')) return url_fault{"missing protocol scheme"};
   const url_parts parts = parts_of(text);
   if (auto bad = escapes_fault(parts.fragment, url_part::other)) return bad;
-  if (!parts.path.starts_with('/') && !parts.has_authority) {
-    if (!parts.scheme.empty()) return {}; // opaque
+  if (!parts.path.starts_with('/') && !parts.authority) {
+    if (parts.scheme) return {}; // opaque
     if (parts.path.substr(0, parts.path.find('/')).find(':') != std::string_view::npos)
       return url_fault{"first path segment in URL cannot contain colon"};
   }
-  if (parts.has_authority) {
+  if (parts.authority) {
     if (auto bad = host_fault(parts.host, url_scheme(text))) return bad;
-    if (auto bad = user_fault(parts.user)) return bad;
+    if (auto bad = user_fault(parts.login.value_or(""))) return bad;
   }
   return escapes_fault(parts.path, url_part::other);
 }
@@ -177,16 +134,14 @@ std::optional<url_fault> find_url_fault(std::string_view text) {
 bool is_service_url(std::string_view text) { return !find_url_fault(trimmed(text)); }
 
 std::string url_scheme(std::string_view text) {
-  std::string out(parts_of(trimmed(text)).scheme);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
+  return lower_case(parts_of(trimmed(text)).scheme.value_or(""));
 }
 
 bool has_url_host(std::string_view text) { return !parts_of(trimmed(text)).host.empty(); }
 
 bool names_host(std::string_view text) {
   const url_parts parts = parts_of(trimmed(text));
-  return !parts.scheme.empty() && port_start(parts.host) != 0;
+  return !parts.scheme.value_or("").empty() && port_start(parts.host) != 0;
 }
 
 bool is_websocket_url(std::string_view text) { return url_scheme(text).starts_with("ws"); }
@@ -194,19 +149,16 @@ bool is_wss_url(std::string_view text) { return url_scheme(text) == "wss"; }
 
 std::string shown_url(std::string_view text, int default_port) {
   text = trimmed(text);
-  const url_parts parts = parts_of(text);
-  if (!parts.has_authority) return std::string(text);
   std::string out = url_scheme(text);
+  // Routes and leaf nodes send all in front of the last @ as their login.
+  const url_syntax syntax{.is_strict = true, .has_raw_login = out != "http" && out != "https"};
+  const url_parts parts = split_url(text, syntax);
+  if (!parts.authority) return std::string(text);
   out += out.empty() ? "//" : "://";
-  if (parts.has_user) {
-    const size_t colon = parts.user.find(':');
-    out += parts.user.substr(0, colon);
-    out += colon == std::string_view::npos ? "@" : ":xxxxx@";
-  }
-  out += parts.host;
+  out += *parts.authority;
   if (default_port != 0 && port_start(parts.host) == parts.host.size())
     out += ":" + std::to_string(default_port);
-  return out += parts.rest;
+  return redacted_url(out += parts.rest, syntax);
 }
 
 } // namespace troupe

@@ -1,10 +1,10 @@
 #include "actors/auth/url_source.hpp"
 
 #include "actors/fetch/http_fetch.hpp"
-#include "actors/fetch/http_url.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/url.hpp"
 
 namespace troupe {
 

@@ -11,7 +11,6 @@ namespace troupe {
 namespace {
 
 constexpr size_t max_url_bytes = 8 * 1024;
-constexpr std::string_view digits = "0123456789";
 
 error bad_url(std::string_view text, std::string_view why) {
   return {errc::malformed, "parse " + go_quote(redacted_url(text)) + ": " + std::string(why)};
@@ -39,25 +38,18 @@ result<http_url> parse_http_url(std::string_view text) {
   for (const char c : text)
     if (static_cast<unsigned char>(c) <= ' ' || c == 0x7f)
       return bad_url(text, "net/url: invalid control character in URL");
-  const size_t scheme = std::min(text.find("://"), text.size());
+  const url_parts parts = split_url(text);
+  const std::string scheme = lower_case(parts.scheme.value_or(""));
   http_url out;
-  out.tls = same_ignoring_case(text.substr(0, scheme), "https");
-  if (scheme == text.size() || (!out.tls && !same_ignoring_case(text.substr(0, scheme), "http")))
-    return bad_url(text, "unsupported protocol scheme");
-  const std::string_view rest = text.substr(scheme + 3);
-  const size_t path = std::min(rest.find_first_of("/?#"), rest.size());
-  std::string_view host = rest.substr(0, path);
-  out.target = rest.substr(path);
+  out.tls = scheme == "https";
+  if (!out.tls && scheme != "http") return bad_url(text, "unsupported protocol scheme");
+  out.target = parts.rest;
   if (out.target.find('#') != std::string::npos)
     return bad_url(text, "a fragment is of no use here");
   if (out.target.empty() || out.target[0] != '/') out.target.insert(0, "/");
-  if (const size_t at = host.rfind('@'); at != std::string_view::npos) {
-    const std::string_view who = host.substr(0, at);
-    const size_t colon = std::min(who.find(':'), who.size());
-    out.login = percent_decoded(who.substr(0, colon)) + ":";
-    if (colon < who.size()) out.login += percent_decoded(who.substr(colon + 1));
-    host.remove_prefix(at + 1);
-  }
+  if (parts.login)
+    out.login = percent_decoded(parts.user) + ":" + percent_decoded(parts.password.value_or(""));
+  const std::string_view host = parts.host;
   const bool in_brackets = host.starts_with('[');
   const size_t bracket = in_brackets ? host.find(']') : 0;
   if (bracket == std::string_view::npos) return bad_url(text, "missing ']' in host");
@@ -71,25 +63,6 @@ result<http_url> parse_http_url(std::string_view text) {
   // A piece of a password may stand in the port's place: it is not told.
   if (read_port(out.port).value_or(0) == 0) return bad_url(text, "invalid port after host");
   return out;
-}
-
-std::string redacted_url(std::string_view text) {
-  const size_t scheme = text.find("://");
-  const size_t begin = scheme == std::string_view::npos ? 0 : scheme + 3;
-  const size_t end = std::min(text.find_first_of("/?#", begin), text.size());
-  const std::string_view host = text.substr(begin, end - begin);
-  size_t at = host.rfind('@');
-  const size_t colon = host.find(':');
-  if (at == std::string_view::npos) {
-    // What stands for a port and is none may be a password with a slash in it.
-    const bool has_port = colon == std::string_view::npos || host.starts_with('[')
-                          || host.find_first_not_of(digits, colon + 1) == std::string_view::npos;
-    at = has_port ? at : text.rfind('@');
-    if (at == std::string_view::npos || at < end) return std::string(text);
-    at -= begin;
-  }
-  return std::string(text.substr(0, begin + (colon < at ? colon + 1 : 0))) + "xxxxx"
-         + std::string(text.substr(begin + at));
 }
 
 } // namespace troupe

@@ -1,4 +1,4 @@
-// URLs of web servers: what a request needs of them, and how logs show them.
+// URLs of web servers: what a request needs of them.
 //
 // Pure.
 #pragma once
@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "protocol/result.hpp"
+#include "protocol/url.hpp"
 
 namespace troupe {
 
@@ -23,8 +24,5 @@ struct http_url {
 
 /// `http://[name[:password]@]host[:port]/path?query`; fragments are refused. `malformed`.
 result<http_url> parse_http_url(std::string_view text);
-
-/// For logs: with "xxxxx" for a password, and for a name without one, which may be a token.
-std::string redacted_url(std::string_view text);
 
 } // namespace troupe

@@ -7,6 +7,7 @@
 #include "protocol/auth/loopback.hpp"
 #include "protocol/auth/user_limits.hpp"
 #include "protocol/text.hpp"
+#include "protocol/url.hpp"
 
 namespace troupe {
 
@@ -66,9 +67,9 @@ result<std::optional<http_proxy>> choose_proxy(const http_url& to,
   if (!to.tls && variables.cgi)
     return error{errc::malformed, "refusing to use HTTP_PROXY value in CGI environment"};
   if (goes_directly(to, variables.no_proxy)) return choice();
-  const size_t colon = std::min(value.find("://"), value.size());
-  std::string scheme = colon == value.size() ? "http" : lower_case(value.substr(0, colon));
-  const std::string rest = colon == value.size() ? value : value.substr(colon + 3);
+  const url_parts parts = split_url(value);
+  std::string scheme = lower_case(parts.scheme.value_or("http"));
+  const std::string rest = std::string(*parts.authority).append(parts.rest);
   if (scheme == "socks5") scheme = "socks5h";
   if (scheme != "http" && scheme != "https" && scheme != "socks5h")
     return error{errc::malformed,

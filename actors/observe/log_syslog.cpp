@@ -17,6 +17,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "protocol/url.hpp"
+
 namespace troupe::log {
 
 namespace {
@@ -51,13 +53,12 @@ public:
         if (connect_unix(path)) return {};
       return bad("Unix syslog delivery error");
     }
-    auto scheme_end = remote_.find("://");
-    auto scheme = remote_.substr(0, scheme_end);
-    if (scheme_end == std::string::npos || (scheme != "udp" && scheme != "tcp" && scheme != "unix"))
-      return troupe::error{errc::malformed, "error invalid network type: \"" + scheme + "\""};
-    auto rest = remote_.substr(scheme_end + 3);
-    if (auto user_end = rest.rfind('@'); user_end != std::string::npos)
-      rest = rest.substr(user_end + 1); // syslog has no passwords, and errors show none
+    const url_parts parts = split_url(remote_, {.has_raw_login = true});
+    const std::string scheme(parts.scheme.value_or(remote_));
+    if (!parts.scheme || (scheme != "udp" && scheme != "tcp" && scheme != "unix"))
+      return troupe::error{errc::malformed,
+                           "error invalid network type: \"" + redacted_url(scheme) + "\""};
+    const std::string rest = std::string(parts.host).append(parts.rest); // syslog has no login
     if (scheme == "unix")
       return connect_unix(rest) ? result<void>{} : bad("dial unix " + rest + ": " + why(errno));
     return connect_inet(scheme, rest);

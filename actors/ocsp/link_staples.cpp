@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "actors/fetch/http_url.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/ocsp/answer_cache.hpp"
 #include "actors/ocsp/peer_core.hpp"
 #include "actors/ocsp/responder_request.hpp"
 #include "actors/reactor/tls_files.hpp"
 #include "actors/reactor/tls_session.hpp"
+#include "protocol/url.hpp"
 
 namespace troupe {
 namespace {

@@ -10,10 +10,10 @@
 #include <system_error>
 
 #include "actors/fetch/http_fetch.hpp"
-#include "actors/fetch/http_url.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "protocol/base64.hpp"
+#include "protocol/url.hpp"
 
 namespace troupe {
 

@@ -12,13 +12,13 @@
 #include <filesystem>
 #include <fstream>
 
-#include "actors/fetch/http_url.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/ocsp/responder_request.hpp"
 #include "actors/reactor/tls_authorities.hpp"
 #include "actors/reactor/tls_chain_rules.hpp"
 #include "actors/reactor/tls_session.hpp"
 #include "protocol/time_text.hpp"
+#include "protocol/url.hpp"
 
 namespace troupe {
 

@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <optional>
 
+#include "protocol/url.hpp"
+
 namespace troupe::websocket {
 
 namespace {
@@ -51,12 +53,10 @@ bool escapes_are_whole(std::string_view text) {
 verdict read_target(std::string_view target, http_request& out) {
   if (target.empty() || has_control(target)) return refusal{};
   if (target.front() != '/') {
-    const size_t scheme = target.find("://");
-    if (scheme == std::string_view::npos || scheme == 0) return refusal{};
-    target.remove_prefix(scheme + 3);
-    const size_t end = std::min(target.find_first_of("/?"), target.size());
-    out.host = std::string(target.substr(0, end));
-    target.remove_prefix(end);
+    const url_parts parts = split_url(target, {.has_fragment = false});
+    if (parts.scheme.value_or("").empty()) return refusal{};
+    out.host = *parts.authority;
+    target = parts.rest;
   }
   if (!target.starts_with('/')) out.target = "/";
   out.target += target;

@@ -1,6 +1,7 @@
 #include "protocol/websocket/origin.hpp"
 
 #include "protocol/text.hpp"
+#include "protocol/url.hpp"
 
 #include <algorithm>
 
@@ -10,17 +11,6 @@ namespace {
 
 error unreadable(std::string_view text, std::string_view why) {
   return {errc::malformed, "parse \"" + std::string(text) + "\": " + std::string(why)};
-}
-
-/// The length of the scheme; 0: there is none; npos: a colon where one should begin.
-size_t scheme_length(std::string_view text) {
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (is_letter(c)) continue;
-    if (c == ':') return i == 0 ? std::string_view::npos : i;
-    if (i == 0 || !(is_digit(c) || c == '+' || c == '-' || c == '.')) return 0;
-  }
-  return 0;
 }
 
 /// What is wrong with "host", "host:port" or "[v6]:port"; empty when nothing is.
@@ -75,18 +65,12 @@ result<origin> parse_origin(std::string_view text) {
   });
   if (control) return unreadable(text, "net/url: invalid control character in URL");
   if (text.empty()) return unreadable(text, "empty url");
-  const size_t scheme = scheme_length(text);
-  if (scheme == std::string_view::npos) return unreadable(text, "missing protocol scheme");
-  std::string_view rest = scheme == 0 ? text : text.substr(scheme + 1);
-  if (!rest.starts_with('/') && scheme == 0) return unreadable(text, "invalid URI for request");
-  std::string_view host;
-  if (scheme != 0 && rest.starts_with("//")) {
-    host = rest.substr(2);
-    host = host.substr(0, host.find_first_of("/?"));
-    if (const size_t at = host.rfind('@'); at != std::string_view::npos) host.remove_prefix(at + 1);
-    if (const std::string flaw = flaw_of_host(host); !flaw.empty()) return unreadable(text, flaw);
-  }
-  std::string name = lower_case(text.substr(0, scheme));
+  if (text.starts_with(':')) return unreadable(text, "missing protocol scheme");
+  const url_parts parts = split_url(text, {.is_strict = true, .has_fragment = false});
+  if (!parts.scheme && !text.starts_with('/')) return unreadable(text, "invalid URI for request");
+  const std::string_view host = parts.scheme ? parts.host : std::string_view();
+  if (const std::string flaw = flaw_of_host(host); !flaw.empty()) return unreadable(text, flaw);
+  std::string name = lower_case(parts.scheme.value_or(""));
   result<origin> out = parse_host(host, name == "https");
   if (out) out->scheme = std::move(name);
   return out;
