@@ -5,6 +5,7 @@
 
 #include "http/answer_head.hpp"
 #include "http/endpoints/healthz.hpp"
+#include "http/page_query.hpp"
 #include "http/ui_files.hpp"
 #include "protocol/auth/user_limits.hpp"
 #include "protocol/base64.hpp"
@@ -116,7 +117,7 @@ response with_connect_sources(response file, const std::string& sources) {
 }
 
 bool is_plain_health_check(const query& params) {
-  const auto asked = parse_healthz(params);
+  const auto asked = read_query<health_request>(params);
   return asked && !asked->details && asked->account.empty() && asked->stream.empty()
          && asked->consumer.empty();
 }

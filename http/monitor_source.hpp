@@ -15,6 +15,7 @@
 #include "actors/observe/mqtt_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
 #include "protocol/auth/claims.hpp"
+#include "protocol/monitor/page_options.hpp"
 #include "protocol/result.hpp"
 #include "storage/backup/backup_history.hpp"
 #include "storage/files/sync_meter.hpp"
@@ -28,7 +29,8 @@
 
 namespace troupe::http {
 
-enum class connection_state : uint8_t { open, closed, any };
+using troupe::connection_state;
+using troupe::health_request;
 
 struct connections_request {
   connection_state state = connection_state::open;
@@ -49,13 +51,6 @@ using observe::routed_interest;
 struct accounts_request {
   enum class depth : uint8_t { nothing, names, figures } what = depth::nothing;
   std::string account; // empty: all
-};
-
-struct health_request {
-  bool js_enabled = false, js_enabled_only = false, js_server_only = false, js_meta_only = false;
-  bool leaf_remotes_connected = false, operators_valid = false;
-  std::string account, stream, consumer;
-  bool details = false;
 };
 
 /// How the reloads of the configuration have ended.

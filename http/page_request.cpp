@@ -1,12 +1,62 @@
 #include "http/page_request.hpp"
 
 #include "http/endpoints/healthz.hpp"
-#include "http/json_options.hpp"
 #include "http/status/group_reports.hpp"
+#include "protocol/monitor/page_records.hpp"
+
+namespace troupe {
+namespace {
+
+/// The option that turns JSZ into the question of another server's /stopz.
+struct led_groups_request {
+  bool is_wanted = false;
+};
+
+/// Reads a count of LEADERZ. Its error does not quote a number that is out of range.
+template <auto Member, class T>
+void decode_leader_count(json_decoder& d, T& out, std::string_view go_type) {
+  json_decoder ahead = d;
+  decode(ahead, out.*Member);
+  if (ahead.error().empty()) d.take_raw();
+  else d.refuse_value(go_type);
+}
+
+} // namespace
+
+template <>
+struct json_record<led_groups_request> {
+  static constexpr std::string_view go_name{};
+  static constexpr std::array fields{
+      field<&led_groups_request::is_wanted>(http::led_groups_option)};
+};
+
+template <>
+struct json_record<http::leader_question> {
+  using o = http::leader_question;
+  static constexpr std::string_view go_name{};
+  static constexpr std::array fields{
+      field<&o::account>("account"), field<&o::stream>("stream"), field<&o::consumer>("consumer"),
+      field<&o::search>("search"),
+      record_field<o>{"limit", "uint64", decode_leader_count<&o::limit, o>, nullptr}};
+};
+
+template <>
+struct json_record<http::leader_request> {
+  using o = http::leader_request;
+  static constexpr std::string_view go_name{};
+  static constexpr std::array fields{
+      record_field<o>{"max_bytes", "uint64", decode_leader_count<&o::max_bytes, o>, nullptr},
+      field<&o::lacks_login>("no_login"), field<&o::needs_no_domain>("no_domain"),
+      field<&o::is_relayed>("relay")};
+};
+
+} // namespace troupe
 
 namespace troupe::http {
 
 namespace {
+
+constexpr size_t max_page_options_bytes = 64 * 1024;
 
 /// JSON without the blanks between its tokens.
 std::string compact(const std::string& json) {
@@ -26,152 +76,74 @@ page_answer as_answer(result<std::string> page) {
   return refused(500, page.error().context);
 }
 
-/// Options that are of the right types and yet refused by the page itself are its error: 500.
-template <class Options, class Check>
-result<Options> checked(json_options& in, Options options, Check check) {
-  if (in.problem()) return options;
-  return check(std::move(options));
-}
-
-result<connz_options> read_connz(json_options& in) {
-  connz_options o;
-  auto sort = in.text("sort");
-  o.auth = in.flag("auth");
-  o.subs = in.flag("subscriptions");
-  o.subs_detail = in.flag("subscriptions_detail");
-  o.offset = in.integer("offset");
-  o.limit = in.integer("limit");
-  o.cid = in.unsigned_integer("cid");
-  o.mqtt_client = in.text("mqtt_client");
-  auto state = in.integer("state");
-  if (state == 1) o.state = connection_state::closed;
-  if (state == 2) o.state = connection_state::any;
-  o.user = in.text("user");
-  o.account = in.text("acc");
-  o.filter_subject = in.text("filter_subject");
-  return checked(in, std::move(o), [&](connz_options read) -> result<connz_options> {
-    auto order = parse_connz_sort(sort);
-    if (!order) return order.error();
-    read.sort = *order;
-    return check_connz(std::move(read));
-  });
-}
-
-result<subsz_options> read_subsz(json_options& in) {
-  subsz_options o;
-  o.offset = in.integer("offset");
-  o.limit = in.integer("limit");
-  o.subs = in.flag("subscriptions");
-  o.account = in.text("account");
-  o.test = in.text("test");
-  return checked(in, std::move(o), check_subsz);
-}
-
-result<routez_options> read_routez(json_options& in) {
-  return routez_options{in.flag("subscriptions"), in.flag("subscriptions_detail")};
-}
-
-result<gatewayz_options> read_gatewayz(json_options& in) {
-  return gatewayz_options{in.text("name"), in.flag("accounts"), in.text("account_name"),
-                          in.flag("subscriptions"), in.flag("subscriptions_detail")};
-}
-
-result<leafz_options> read_leafz(json_options& in) {
-  return leafz_options{in.flag("subscriptions"), in.text("account")};
-}
-
-result<accountz_options> read_accountz(json_options& in) {
-  return accountz_options{in.text("account")};
-}
-
-result<accstatz_options> read_accstatz(json_options& in) {
-  return accstatz_options{in.texts("accounts"), in.flag("include_unused")};
-}
-
-result<jsz_options> read_jsz(json_options& in) {
-  jsz_options o;
-  o.account = in.text("account");
-  o.accounts = in.flag("accounts");
-  o.streams = in.flag("streams");
-  o.consumers = in.flag("consumer");
-  o.direct_consumers = in.flag("direct_consumer");
-  o.config = in.flag("config");
-  o.leader_only = in.flag("leader_only");
-  o.offset = in.integer("offset");
-  o.limit = in.integer("limit");
-  o.raft = in.flag("raft");
-  o.stream_leader_only = in.flag("stream_leader_only");
-  return o;
-}
-
-result<raftz_options> read_raftz(json_options& in) {
-  return raftz_options{in.text("account"), in.text("group")};
-}
-
-result<ipqueuesz_options> read_ipqueuesz(json_options& in) {
-  return ipqueuesz_options{in.flag("all"), in.text("filter")};
-}
-
-result<health_request> read_healthz(json_options& in) {
-  health_request o;
-  o.js_enabled = in.flag("js-enabled");
-  o.js_enabled_only = in.flag("js-enabled-only");
-  o.js_server_only = in.flag("js-server-only");
-  o.js_meta_only = in.flag("js-meta-only");
-  o.leaf_remotes_connected = in.flag("leaf-remotes-connected");
-  o.operators_valid = in.flag("operators-valid");
-  o.account = in.text("account");
-  o.stream = in.text("stream");
-  o.consumer = in.text("consumer");
-  o.details = in.flag("details");
-  return o;
-}
-
+/// Reads the options and renders the page. A wrong type gives 400, the page's own refusal 500.
 template <class Options, class Render>
-page_answer answer(json_options& in, result<Options> (*read)(json_options&), Render render) {
-  auto options = read(in);
-  if (in.problem()) return refused(400, in.problem()->context);
-  if (!options) return refused(500, options.error().context);
-  return as_answer(render(*options));
+page_answer answer(std::string_view json, Render render) {
+  Options options;
+  if (auto read = decode_options(json, {}, options); !read)
+    return refused(400, read.error().context);
+  return as_answer(render(std::move(options)));
 }
 
 template <class Options>
-page_answer answer(json_options& in, result<Options> (*read)(json_options&), pages& from,
-                   result<std::string> (pages::*page)(const Options&)) {
-  return answer(in, read, [&](const Options& o) { return (from.*page)(o); });
+page_answer answer(std::string_view json, pages& from,
+                   result<std::string> (pages::*page)(const Options&),
+                   result<Options> (*check)(Options) = nullptr) {
+  return answer<Options>(json, [&](Options options) {
+    const result<Options> checked = check ? check(std::move(options)) : std::move(options);
+    return checked ? (from.*page)(*checked) : checked.error();
+  });
+}
+
+page_answer answer_jsz(std::string_view json, pages& from) {
+  led_groups_request led_groups;
+  jsz_options options;
+  if (auto read = decode_options(json, {}, led_groups, options); !read)
+    return refused(400, read.error().context);
+  return as_answer(led_groups.is_wanted ? from.led_groups() : from.jsz(options));
+}
+
+page_answer answer_leaderz(std::string_view json, pages& from) {
+  leader_request request;
+  leader_question& question = request.question;
+  if (auto read = decode_options(json, {}, question, request); !read)
+    return refused(400, read.error().context);
+  if (question.limit == 0 && (question.account.empty() || question.stream.empty()))
+    return refused(500, "give a limit for a list, or an account and a stream");
+  return as_answer(from.answer_peer(request));
 }
 
 } // namespace
 
 page_answer answer_page(pages& from, std::string_view page, std::string_view options) {
-  json_options in(options);
-  if (in.problem()) return refused(400, in.problem()->context);
-  if (page == "VARZ") return as_answer(from.varz());
-  if (page == "CONNZ") return answer(in, read_connz, from, &pages::connz);
-  if (page == "SUBSZ") return answer(in, read_subsz, from, &pages::subsz);
-  if (page == "ROUTEZ") return answer(in, read_routez, from, &pages::routez);
-  if (page == "GATEWAYZ") return answer(in, read_gatewayz, from, &pages::gatewayz);
-  if (page == "LEAFZ") return answer(in, read_leafz, from, &pages::leafz);
-  if (page == "ACCOUNTZ") return answer(in, read_accountz, from, &pages::accountz);
-  if (page == "STATZ") return answer(in, read_accstatz, from, &pages::accstatz);
-  if (page == "JSZ" && in.flag(led_groups_option)) return as_answer(from.led_groups());
-  if (page == "JSZ") return answer(in, read_jsz, from, &pages::jsz);
-  if (page == "ACCOUNT.JSZ") return answer(in, read_jsz, from, &pages::account_jsz);
-  if (page == "IPQUEUESZ") return answer(in, read_ipqueuesz, from, &pages::ipqueuesz);
+  if (options.size() > max_page_options_bytes)
+    return refused(400, "options are larger than 64 KiB");
+  if (page == "CONNZ") return answer(options, from, &pages::connz, check_connz);
+  if (page == "SUBSZ") return answer(options, from, &pages::subsz, check_subsz);
+  if (page == "ROUTEZ") return answer(options, from, &pages::routez);
+  if (page == "GATEWAYZ") return answer(options, from, &pages::gatewayz);
+  if (page == "LEAFZ") return answer(options, from, &pages::leafz);
+  if (page == "ACCOUNTZ") return answer(options, from, &pages::accountz);
+  if (page == "STATZ") return answer(options, from, &pages::accstatz);
+  if (page == "JSZ") return answer_jsz(options, from);
+  if (page == "ACCOUNT.JSZ") return answer(options, from, &pages::account_jsz);
+  if (page == "IPQUEUESZ") return answer(options, from, &pages::ipqueuesz);
+  if (page == "LEADERZ") return answer_leaderz(options, from);
   if (page == "RAFTZ")
-    return answer(in, read_raftz, [&](const raftz_options& wanted) -> result<std::string> {
+    return answer<raftz_options>(options, [&](const raftz_options& wanted) -> result<std::string> {
       auto groups = from.raftz(wanted);
       if (!groups && groups.error().code == errc::not_found) return std::string("{}");
       return groups;
     });
+  if (page == "HEALTHZ")
+    return answer<health_request>(options, [&](const health_request& request) {
+      return result<std::string>(render_healthz(from.healthz(request), true));
+    });
+  if (auto read = decode_options(options, {}); !read) return refused(400, read.error().context);
+  if (page == "VARZ") return as_answer(from.varz());
   if (page == "EXPVARZ") return as_answer(from.expvarz());
   if (page == "ACTORZ") return as_answer(from.actorz());
   if (page == "STATUSZ") return as_answer(from.statusz({}));
-  if (page == "LEADERZ") return answer(in, read_leader_request, from, &pages::answer_peer);
-  if (page == "HEALTHZ")
-    return answer(in, read_healthz, [&](const health_request& request) {
-      return result<std::string>(render_healthz(from.healthz(request), true));
-    });
   return refused(404, "no page of that name");
 }
 

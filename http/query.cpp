@@ -1,7 +1,6 @@
 #include "http/query.hpp"
 
 #include "protocol/client/go_quote.hpp"
-#include "protocol/text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -100,13 +99,6 @@ result<int64_t> query::get_int(std::string_view name) const {
     return bad_value("int", name, "Atoi", text, syntax);
   if (ec != std::errc{}) return bad_value("int", name, "Atoi", text, range);
   return n;
-}
-
-result<subs_choice> query::get_subs() const {
-  if (same_ignoring_case(get("subs"), "detail")) return subs_choice{.detail = true};
-  auto subjects = get_bool("subs");
-  if (!subjects) return subjects.error();
-  return subs_choice{.subjects = *subjects};
 }
 
 result<request_target> parse_target(std::string_view target) {

@@ -6,19 +6,12 @@
 #include "protocol/result.hpp"
 
 #include <cstdint>
-#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 namespace troupe::http {
-
-/// Whether a page lists subscriptions, and whether by their subjects alone.
-struct subs_choice {
-  bool subjects = false;
-  bool detail = false;
-};
 
 class query {
 public:
@@ -32,30 +25,10 @@ public:
   result<bool> get_bool(std::string_view name) const;
   result<uint64_t> get_uint64(std::string_view name) const;
   result<int64_t> get_int(std::string_view name) const;
-  /// `subs` is a boolean, or the word "detail".
-  result<subs_choice> get_subs() const;
 
 private:
   std::vector<std::pair<std::string, std::string>> pairs_;
 };
-
-template <class Options>
-struct query_flag {
-  const char* name;
-  bool Options::*member;
-};
-
-/// Reads the flags in this order; the first bad one is the error.
-template <class Options>
-result<void> read_flags(const query& params, Options& out,
-                        std::initializer_list<query_flag<Options>> flags) {
-  for (auto& f : flags) {
-    auto b = params.get_bool(f.name);
-    if (!b) return b.error();
-    out.*f.member = *b;
-  }
-  return {};
-}
 
 struct request_target {
   std::string path; // decoded

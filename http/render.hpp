@@ -3,7 +3,6 @@
 
 #include "actors/observe/snapshots.hpp"
 #include "actors/observe/units.hpp"
-#include "http/query.hpp"
 #include "protocol/json/writer.hpp"
 
 #include <functional>
@@ -35,6 +34,12 @@ std::string document(const std::function<void(json_writer&)>& body);
 
 /// The members of a subscription, in order, as an object.
 void write_sub(json_writer& w, const observe::sub_snapshot& sub, bool with_account);
+
+/// Whether a page lists subscriptions, and whether by their subjects alone.
+struct subs_choice {
+  bool subjects = false;
+  bool detail = false;
+};
 
 /// The subscriptions of a connection, as the page's `subs` asks for them; nothing if there are none.
 void write_subs(json_writer& w, const std::vector<observe::sub_snapshot>& subs, subs_choice wanted,

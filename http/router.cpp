@@ -3,6 +3,7 @@
 #include "http/endpoints/healthz.hpp"
 #include "http/endpoints/index.hpp"
 #include "http/open_metrics.hpp"
+#include "http/page_query.hpp"
 #include "http/ui_files.hpp"
 #include "protocol/text.hpp"
 
@@ -87,6 +88,12 @@ response answer(pages& from, const query& params, result<Options> (*parse)(const
   return options ? as_response((from.*page)(*options)) : failed(options.error());
 }
 
+/// Serves a page whose table has all its options.
+template <class Options, result<std::string> (pages::*Page)(const Options&)>
+response by_table(pages& from, const query& params) {
+  return answer(from, params, read_query<Options>, Page);
+}
+
 response varz(pages& from, const query&) { return as_response(from.varz()); }
 response actorz(pages& from, const query&) { return as_response(from.actorz()); }
 response expvarz(pages& from, const query&) {
@@ -103,9 +110,10 @@ response metrics(pages& from, std::string_view accept) {
 
 response connz(pages& from, const query& q) { return answer(from, q, parse_connz, &pages::connz); }
 response subsz(pages& from, const query& q) { return answer(from, q, parse_subsz, &pages::subsz); }
-response leafz(pages& from, const query& q) { return answer(from, q, parse_leafz, &pages::leafz); }
-response jsz(pages& from, const query& q) { return answer(from, q, parse_jsz, &pages::jsz); }
 
+response ipqueuesz(pages& from, const query& q) {
+  return answer(from, q, read_query<ipqueuesz_options>, &pages::ipqueuesz);
+}
 response statusz(pages& from, const query& q) {
   return answer(from, q, parse_statusz, &pages::statusz);
 }
@@ -137,30 +145,16 @@ response stopz(pages& from, const query& q) {
   if (!page) return failed(page.error());
   return json(std::move(page->body), page->may_stop ? 200 : 503);
 }
-response routez(pages& from, const query& q) {
-  return answer(from, q, parse_routez, &pages::routez);
-}
-response gatewayz(pages& from, const query& q) {
-  return answer(from, q, parse_gatewayz, &pages::gatewayz);
-}
-response accstatz(pages& from, const query& q) {
-  return answer(from, q, parse_accstatz, &pages::accstatz);
-}
-response ipqueuesz(pages& from, const query& q) {
-  return answer(from, q, parse_ipqueuesz, &pages::ipqueuesz);
-}
-response accountz(pages& from, const query& q) {
-  return as_response(from.accountz(parse_accountz(q)));
-}
 
 response raftz(pages& from, const query& q) {
-  auto page = from.raftz(parse_raftz(q));
+  const auto options = read_query<raftz_options>(q);
+  const auto page = options ? from.raftz(*options) : options.error();
   if (!page && page.error().code == errc::not_found) return text(404, page.error().context);
   return as_response(page);
 }
 
 response healthz(pages& from, const query& q) {
-  auto request = parse_healthz(q);
+  auto request = read_query<health_request>(q);
   if (!request) return failed(request.error());
   auto health = from.healthz(*request);
   return json(render_healthz(health), health.status_code);
@@ -199,21 +193,21 @@ bool waits_in_hang(const route& page, const query& params) {
   for (const auto never_waits : {statusz, stacksz, historyz, expvarz, ipqueuesz})
     if (page.serve == never_waits) return false;
   if (page.serve != healthz) return page.serve != nullptr;
-  const auto asked = parse_healthz(params);
+  const auto asked = read_query<health_request>(params);
   return asked && (asked->details || !asked->consumer.empty() || asked->leaf_remotes_connected);
 }
 
 constexpr route routes[] = {
     {"/varz", "/varz", varz},
     {"/connz", "/connz", connz},
-    {"/routez", "/routez", routez},
-    {"/gatewayz", "/gatewayz", gatewayz},
-    {"/leafz", "/leafz", leafz},
+    {"/routez", "/routez", by_table<routez_options, &pages::routez>},
+    {"/gatewayz", "/gatewayz", by_table<gatewayz_options, &pages::gatewayz>},
+    {"/leafz", "/leafz", by_table<leafz_options, &pages::leafz>},
     {"/subsz", "/subsz", subsz},
     {"/subscriptionsz", "/subsz", subsz},
-    {"/accountz", "/accountz", accountz},
-    {"/accstatz", "/accstatz", accstatz},
-    {"/jsz", "/jsz", jsz},
+    {"/accountz", "/accountz", by_table<accountz_options, &pages::accountz>},
+    {"/accstatz", "/accstatz", by_table<accstatz_options, &pages::accstatz>},
+    {"/jsz", "/jsz", by_table<jsz_options, &pages::jsz>},
     {"/healthz", "/healthz", healthz},
     {"/ipqueuesz", nullptr, ipqueuesz},
     {"/raftz", nullptr, raftz},

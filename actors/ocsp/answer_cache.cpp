@@ -6,6 +6,7 @@
 #include "protocol/base64.hpp"
 #include "protocol/compress/content.hpp"
 #include "protocol/compress/s2.hpp"
+#include "protocol/json/decoder.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/time_text.hpp"
@@ -108,7 +109,7 @@ result<void> answer_cache::from_json(std::string_view json) {
   if (!document) return document.error();
   simdjson::dom::object all;
   if (document->get(all) != simdjson::SUCCESS)
-    return error{errc::malformed, "json: cannot unmarshal into a map of responses"};
+    return error{errc::malformed, unmarshal_error("into a map of responses")};
   for (auto [fingerprint, value] : all) {
     simdjson::dom::object fields;
     if (answers_.size() >= max_kept_answers) break;

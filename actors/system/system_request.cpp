@@ -7,14 +7,50 @@
 #include "protocol/base64.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/monitor/page_records.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe {
 
-namespace {
+template <>
+struct json_record<request_filter> {
+  using o = request_filter;
+  static constexpr std::string_view go_name = "EventFilterOptions";
+  static constexpr std::array fields{
+      page_field<&o::name>("server_name"), page_field<&o::cluster>("cluster"),
+      page_field<&o::host>("host"),        page_field<&o::exact>("exact_match"),
+      page_field<&o::tags>("tags"),        page_field<&o::domain>("domain")};
+};
 
-using simdjson::dom::element;
-using simdjson::dom::element_type;
+template <>
+struct json_record<client_order_options> {
+  static constexpr std::string_view go_name{};
+  static constexpr std::array fields{field<&client_order_options::cid>("cid")};
+};
+
+template <>
+struct json_record<nsubs_options> {
+  static void decode_queue(json_decoder& d, nsubs_options& out, std::string_view go_type) {
+    std::string text;
+    decode(d, text, go_type);
+    if (auto bytes = base64_decode(text)) out.queue = std::move(*bytes);
+    else d.fail("illegal base64 data in queue");
+  }
+  static constexpr std::string_view go_name{};
+  static constexpr std::array fields{
+      field<&nsubs_options::account>("acc"), field<&nsubs_options::subject>("subject"),
+      record_field<nsubs_options>{"queue", "[]uint8", decode_queue, nullptr}};
+};
+
+template <>
+struct json_record<profilez_options> {
+  static constexpr std::string_view go_name = "ProfilezOptions";
+  static constexpr std::array fields{field<&profilez_options::name>("name"),
+                                     field<&profilez_options::debug>("debug", "int"),
+                                     field<&profilez_options::duration_ns>("duration", "int")};
+};
+
+namespace {
 
 struct named_call {
   std::string_view name;
@@ -104,249 +140,37 @@ system_subject of_account(std::string_view rest) {
 
 // -- options ---------------------------------------------------------------------------------------
 
-enum class field_type : uint8_t { text, bytes, flag, integer, unsigned_integer, texts, sort_order, state };
-
-/// One member of a request's options.
-struct field {
-  std::string_view name;
-  field_type type;
-};
-
-struct request_shape {
-  system_call call;
-  std::string_view whole;  // Go's type
-  std::string_view part;   // the embedded one with the fields
-  std::span<const field> fields;
-};
-
-using enum field_type;
-constexpr std::array<field, 6> filter_fields{{{"server_name", text},
-                                              {"cluster", text},
-                                              {"host", text},
-                                              {"exact_match", flag},
-                                              {"tags", texts},
-                                              {"domain", text}}};
-constexpr std::array<field, 12> connz_fields{{{"sort", sort_order},
-                                              {"auth", flag},
-                                              {"subscriptions", flag},
-                                              {"subscriptions_detail", flag},
-                                              {"offset", integer},
-                                              {"limit", integer},
-                                              {"cid", unsigned_integer},
-                                              {"mqtt_client", text},
-                                              {"state", state},
-                                              {"user", text},
-                                              {"acc", text},
-                                              {"filter_subject", text}}};
-constexpr std::array<field, 5> subsz_fields{{{"offset", integer},
-                                             {"limit", integer},
-                                             {"subscriptions", flag},
-                                             {"account", text},
-                                             {"test", text}}};
-constexpr std::array<field, 2> routez_fields{
-  {{"subscriptions", flag}, {"subscriptions_detail", flag}}};
-constexpr std::array<field, 5> gatewayz_fields{{{"name", text},
-                                                {"accounts", flag},
-                                                {"account_name", text},
-                                                {"subscriptions", flag},
-                                                {"subscriptions_detail", flag}}};
-constexpr std::array<field, 2> leafz_fields{
-  {{"subscriptions", flag}, {"account", text}}};
-constexpr std::array<field, 1> accountz_fields{{{"account", text}}};
-constexpr std::array<field, 2> statz_fields{{{"accounts", texts}, {"include_unused", flag}}};
-constexpr std::array<field, 11> jsz_fields{{{"account", text},
-                                            {"accounts", flag},
-                                            {"streams", flag},
-                                            {"consumer", flag},
-                                            {"direct_consumer", flag},
-                                            {"config", flag},
-                                            {"leader_only", flag},
-                                            {"offset", integer},
-                                            {"limit", integer},
-                                            {"raft", flag},
-                                            {"stream_leader_only", flag}}};
-constexpr std::array<field, 10> healthz_fields{
-  {{"js-enabled", flag},
-   {"js-enabled-only", flag},
-   {"js-server-only", flag},
-   {"js-meta-only", flag},
-   {"leaf-remotes-connected", flag},
-   {"operators-valid", flag},
-   {"account", text},
-   {"stream", text},
-   {"consumer", text},
-   {"details", flag}}};
-constexpr std::array<field, 3> profilez_fields{
-  {{"name", text}, {"debug", integer}, {"duration", integer}}};
-constexpr std::array<field, 2> ipqueuesz_fields{{{"all", flag}, {"filter", text}}};
-constexpr std::array<field, 2> raftz_fields{{{"account", text}, {"group", text}}};
-constexpr std::array<field, 1> client_fields{{{"cid", unsigned_integer}}};
-constexpr std::array<field, 3> nsubs_fields{
-  {{"acc", text}, {"subject", text}, {"queue", bytes}}};
-
-const request_shape& shape_of(system_call call) {
-  static constexpr std::array<request_shape, 20> shapes{{
-    {system_call::none, "EventFilterOptions", {}, {}},
-    {system_call::statsz, "StatszEventOptions", {}, {}},
-    {system_call::varz, "VarzEventOptions", {}, {}},
-    {system_call::subsz, "SubszEventOptions", "SubszOptions", subsz_fields},
-    {system_call::connz, "ConnzEventOptions", "ConnzOptions", connz_fields},
-    {system_call::routez, "RoutezEventOptions", "RoutezOptions", routez_fields},
-    {system_call::gatewayz, "GatewayzEventOptions", "GatewayzOptions", gatewayz_fields},
-    {system_call::leafz, "LeafzEventOptions", "LeafzOptions", leafz_fields},
-    {system_call::accountz, "AccountzEventOptions", "AccountzOptions", accountz_fields},
-    {system_call::jsz, "JszEventOptions", "JSzOptions", jsz_fields},
-    {system_call::healthz, "HealthzEventOptions", "HealthzOptions", healthz_fields},
-    {system_call::profilez, "ProfilezEventOptions", "ProfilezOptions", profilez_fields},
-    {system_call::expvarz, "ExpvarzEventOptions", {}, {}},
-    {system_call::ipqueuesz, "IpqueueszEventOptions", "IpqueueszOptions", ipqueuesz_fields},
-    {system_call::raftz, "RaftzEventOptions", "RaftzOptions", raftz_fields},
-    {system_call::kick, "KickClientReq", {}, client_fields},
-    {system_call::ldm, "LDMClientReq", {}, client_fields},
-    {system_call::account_info, "AccInfoEventOptions", {}, {}},
-    {system_call::account_statz, "AccountStatzEventOptions", "AccountStatzOptions", statz_fields},
-    {system_call::account_nsubs, "accNumSubsReq", {}, nsubs_fields},
-  }};
-  for (const request_shape& one : shapes)
-    if (one.call == call) return one;
-  return shapes.front();
-}
-
-std::string_view go_type(field_type type) {
-  switch (type) {
-    case text: return "string";
-    case bytes: return "[]uint8";
-    case flag: return "bool";
-    case integer: return "int";
-    case unsigned_integer: return "uint64";
-    case texts: return "[]string";
-    case sort_order: return "server.SortOpt";
-    case state: return "server.ConnState";
-  }
-  return {};
-}
-
-std::string_view json_kind(const element& e) {
-  switch (e.type()) {
-    case element_type::STRING: return "string";
-    case element_type::BOOL: return "bool";
-    case element_type::ARRAY: return "array";
-    case element_type::OBJECT: return "object";
-    default: return "number";
+/// Reads the body as nats-server's type for that call. A page's options are only checked here,
+/// since the page reads them itself.
+result<void> decode_request_body(system_call call, std::string_view body, request_options& out) {
+  const auto read = [&](std::string_view go_name, auto&&... own) {
+    return decode_options(body, go_name, own..., out.filter);
+  };
+  switch (call) {
+    case system_call::statsz: return read("StatszEventOptions");
+    case system_call::varz: return read("VarzEventOptions");
+    case system_call::subsz: return read("SubszEventOptions", subsz_options{});
+    case system_call::connz: return read("ConnzEventOptions", connz_options{});
+    case system_call::routez: return read("RoutezEventOptions", routez_options{});
+    case system_call::gatewayz: return read("GatewayzEventOptions", gatewayz_options{});
+    case system_call::leafz: return read("LeafzEventOptions", leafz_options{});
+    case system_call::accountz: return read("AccountzEventOptions", accountz_options{});
+    case system_call::jsz: return read("JszEventOptions", jsz_options{});
+    case system_call::healthz: return read("HealthzEventOptions", health_request{});
+    case system_call::expvarz: return read("ExpvarzEventOptions");
+    case system_call::ipqueuesz: return read("IpqueueszEventOptions", ipqueuesz_options{});
+    case system_call::raftz: return read("RaftzEventOptions", raftz_options{});
+    case system_call::account_info: return read("AccInfoEventOptions");
+    case system_call::profilez:
+      return read("ProfilezEventOptions", static_cast<profilez_options&>(out));
+    case system_call::kick: return read("KickClientReq", static_cast<client_order_options&>(out));
+    case system_call::ldm: return read("LDMClientReq", static_cast<client_order_options&>(out));
+    case system_call::account_statz:
+      return read("AccountStatzEventOptions", static_cast<accstatz_options&>(out));
+    case system_call::account_nsubs: return read("accNumSubsReq", static_cast<nsubs_options&>(out));
+    default: return read("EventFilterOptions");
   }
 }
-
-/// Go names the number that does not fit its type.
-std::string go_value(const element& e) {
-  std::string kind(json_kind(e));
-  if (kind == "number") {
-    std::string number = simdjson::minify(e);
-    kind += ' ' + number;
-  }
-  return kind;
-}
-
-class options_reader {
-public:
-  options_reader(const request_shape& shape, request_options& out) : shape_(shape), out_(out) {}
-
-  result<void> read(const element& document) {
-    if (document.is_null()) return {};
-    simdjson::dom::object members;
-    if (document.get(members) != simdjson::SUCCESS)
-      return error{errc::malformed, "json: cannot unmarshal " + std::string(json_kind(document))
-                                      + " into Go value of type server." + std::string(shape_.whole)};
-    for (auto [name, value] : members) {
-      // As in Go: null leaves a field as it was.
-      if (value.is_null()) continue;
-      if (auto ok = member(name, value); !ok) return ok;
-    }
-    return {};
-  }
-
-private:
-  result<void> member(std::string_view name, const element& value) {
-    for (const field& f : shape_.fields)
-      if (same_field_name(name, f.name)) return take(f, shape_.part, value);
-    for (const field& f : filter_fields)
-      if (same_field_name(name, f.name)) {
-        const bool embedded = shape_.whole != "EventFilterOptions";
-        return take(f, embedded ? "EventFilterOptions" : "", value);
-      }
-    return {};
-  }
-
-  error mismatch(const field& f, std::string_view part, std::string value, std::string_view type) {
-    std::string where(shape_.whole);
-    if (!part.empty()) where.append(".").append(part);
-    where.append(".").append(f.name);
-    return {errc::malformed, "json: cannot unmarshal " + std::move(value) + " into Go struct field "
-                               + where + " of type " + std::string(type)};
-  }
-
-  result<void> take(const field& f, std::string_view part, const element& value) {
-    auto wrong = [&] { return mismatch(f, part, std::string(json_kind(value)), go_type(f.type)); };
-    switch (f.type) {
-      case text:
-      case sort_order:
-        if (!value.is_string()) return wrong();
-        set_text(f, std::string(std::string_view(value)));
-        return {};
-      case bytes: {
-        if (!value.is_string()) return wrong();
-        auto decoded = base64_decode(std::string_view(value));
-        if (!decoded) return error{errc::malformed, "illegal base64 data in " + std::string(f.name)};
-        set_text(f, std::move(*decoded));
-        return {};
-      }
-      case flag:
-        if (!value.is_bool()) return wrong();
-        set_flag(f, bool(value));
-        return {};
-      case texts: return take_texts(f, part, value);
-      case integer:
-      case state:
-      case unsigned_integer: break;
-    }
-    if (!value.is_number()) return wrong();
-    const bool fits = f.type == unsigned_integer ? value.is_uint64() : value.is_int64();
-    if (!fits) return mismatch(f, part, go_value(value), go_type(f.type));
-    if (f.name == "cid") out_.cid = uint64_t(value);
-    else if (f.name == "duration") out_.duration_ns = int64_t(value);
-    return {};
-  }
-
-  result<void> take_texts(const field& f, std::string_view part, const element& value) {
-    simdjson::dom::array list;
-    if (value.get(list) != simdjson::SUCCESS)
-      return mismatch(f, part, std::string(json_kind(value)), "[]string");
-    auto& into = f.name == "tags" ? out_.filter.tags : out_.accounts;
-    into.clear();
-    for (const element& one : list) {
-      if (!one.is_string()) return mismatch(f, part, std::string(json_kind(one)), "string");
-      into.emplace_back(std::string_view(one));
-    }
-    return {};
-  }
-
-  void set_text(const field& f, std::string value) {
-    if (f.name == "server_name") out_.filter.name = std::move(value);
-    else if (f.name == "cluster") out_.filter.cluster = std::move(value);
-    else if (f.name == "host") out_.filter.host = std::move(value);
-    else if (f.name == "domain") out_.filter.domain = std::move(value);
-    else if (f.name == "name") out_.name = std::move(value);
-    else if (f.name == "acc") out_.account = std::move(value);
-    else if (f.name == "subject") out_.subject = std::move(value);
-    else if (f.name == "queue") out_.queue = std::move(value);
-  }
-  void set_flag(const field& f, bool on) {
-    if (f.name == "exact_match") out_.filter.exact = on;
-    else if (f.name == "include_unused") out_.include_unused = on;
-  }
-
-  const request_shape& shape_;
-  request_options& out_;
-};
 
 bool blank(std::string_view text) {
   return text.find_first_not_of(" \t\r\n") == std::string_view::npos;
@@ -432,10 +256,7 @@ result<request_options> parse_request_options(system_call call, std::string_view
     return error{errc::limit_exceeded, "request options of more than "
                                     + std::to_string(max_request_options_bytes) + " bytes"};
   if (blank(body)) return error{errc::malformed, "unexpected end of JSON input"};
-  json_reader reader;
-  auto document = reader.read(body);
-  if (!document) return document.error();
-  if (auto ok = options_reader(shape_of(call), options).read(*document); !ok) return ok.error();
+  if (auto read = decode_request_body(call, body, options); !read) return read.error();
   return options;
 }
 

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/monitor/page_options.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe {
@@ -90,14 +91,24 @@ struct server_identity {
 };
 bool applies_to(const request_filter& filter, const server_identity& server);
 
-struct request_options {
-  request_filter filter;
-  uint64_t cid = 0;                   // kick, ldm
-  std::vector<std::string> accounts;  // statz of accounts
-  bool include_unused = false;
-  std::string account, subject, queue;  // nsubs
-  std::string name;                     // profilez
+/// The options of KICK and LDM.
+struct client_order_options {
+  uint64_t cid = 0;
+};
+
+struct nsubs_options {
+  std::string account, subject, queue;
+};
+
+struct profilez_options {
+  std::string name;
+  int64_t debug = 0; // has no effect
   int64_t duration_ns = 0;
+};
+
+/// The filter, and the options of the requests that the system account answers without a page.
+struct request_options : client_order_options, accstatz_options, nsubs_options, profilez_options {
+  request_filter filter;
 };
 
 /// Reads a request's body and checks the types of a page's options; an empty one has none.

@@ -81,14 +81,6 @@ void write_detail(json_writer& w, const account_snapshot& a, const std::string& 
 
 } // namespace
 
-accountz_options parse_accountz(const query& params) { return {params.get("acc")}; }
-
-result<accstatz_options> parse_accstatz(const query& params) {
-  auto unused = params.get_bool("unused");
-  if (!unused) return unused.error();
-  return accstatz_options{{}, *unused};
-}
-
 result<std::string> render_accountz(const accountz_options& options,
                                     const observe::node_snapshot& node, bool has_jetstream,
                                     wall_time now) {
@@ -114,7 +106,7 @@ std::string render_accstatz(const accstatz_options& options, const observe::node
                             wall_time now) {
   auto wanted = [&](const account_snapshot& a) {
     auto& names = options.accounts;
-    return (options.unused || a.connections != 0 || a.leafnodes != 0)
+    return (options.include_unused || a.connections != 0 || a.leafnodes != 0)
            && (names.empty() || std::find(names.begin(), names.end(), a.name) != names.end());
   };
   return document([&](json_writer& w) {

@@ -2,24 +2,12 @@
 #pragma once
 
 #include "actors/observe/snapshots.hpp"
-#include "http/query.hpp"
+#include "protocol/monitor/page_options.hpp"
+#include "protocol/result.hpp"
 
 #include <string>
-#include <vector>
 
 namespace troupe::http {
-
-struct accountz_options {
-  std::string account; // empty: the names of all
-};
-
-struct accstatz_options {
-  std::vector<std::string> accounts; // empty: all
-  bool unused = false;               // those without a connection, too
-};
-
-accountz_options parse_accountz(const query& params);
-result<accstatz_options> parse_accstatz(const query& params);
 
 /// All account names, or one account in detail; an error is the text of a 400.
 result<std::string> render_accountz(const accountz_options& options,

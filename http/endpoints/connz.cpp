@@ -1,5 +1,6 @@
 #include "http/endpoints/connz.hpp"
 
+#include "http/page_query.hpp"
 #include "http/render.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -15,14 +16,19 @@ namespace {
 using observe::connection_snapshot;
 using connections = std::vector<const connection_snapshot*>;
 
+enum class connz_sort : uint8_t {
+  cid, start, subs, pending, msgs_to, msgs_from, bytes_to,
+  bytes_from, last, idle, uptime, stop, reason, rtt
+};
 constexpr std::array<std::string_view, 14> sort_names{
     "cid",        "start", "subs", "pending", "msgs_to", "msgs_from", "bytes_to",
     "bytes_from", "last",  "idle", "uptime",  "stop",    "reason",    "rtt"};
 
-std::string lower(std::string s) {
-  for (char& c : s)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return s;
+std::optional<connz_sort> connz_sort_named(std::string_view name) {
+  if (name.empty()) return connz_sort::cid;
+  const auto found = std::ranges::find(sort_names, name);
+  if (found == sort_names.end()) return std::nullopt;
+  return static_cast<connz_sort>(found - sort_names.begin());
 }
 
 /// Ascending by `key`, then by connection id; or all of that backwards.
@@ -164,60 +170,22 @@ connections choose(const connz_options& options, const observe::connections_snap
   return out;
 }
 
-result<connection_state> parse_state(const std::string& text) {
-  auto word = lower(text);
-  if (word.empty() || word == "open") return connection_state::open;
-  if (word == "closed") return connection_state::closed;
-  if (word == "any" || word == "all") return connection_state::any;
-  return troupe::error{errc::malformed, "Error decoding state for " + text};
-}
-
 } // namespace
 
 result<connz_options> parse_connz(const query& params) {
-  connz_options out;
-  auto auth = params.get_bool("auth");
-  if (!auth) return auth.error();
-  out.auth = *auth;
-  auto subs = params.get_subs();
-  if (!subs) return subs.error();
-  out.subs = subs->subjects;
-  out.subs_detail = subs->detail;
-  auto offset = params.get_int("offset");
-  if (!offset) return offset.error();
-  auto limit = params.get_int("limit");
-  if (!limit) return limit.error();
-  auto cid = params.get_uint64("cid");
-  if (!cid) return cid.error();
-  auto state = parse_state(params.get("state"));
-  if (!state) return state.error();
-  auto sort = parse_connz_sort(params.get("sort"));
-  if (!sort) return sort.error();
-  out.sort = *sort;
-  out.offset = *offset;
-  out.limit = *limit;
-  out.cid = *cid;
-  out.state = *state;
-  out.search = params.get("search");
-  out.user = params.get("user");
-  out.account = params.get("acc");
-  out.mqtt_client = params.get("mqtt_client");
-  return check_connz(std::move(out));
-}
-
-result<connz_sort> parse_connz_sort(const std::string& name) {
-  if (name.empty()) return connz_sort::cid;
-  auto found = std::find(sort_names.begin(), sort_names.end(), name);
-  if (found == sort_names.end())
-    return troupe::error{errc::malformed, "invalid sorting option: " + name};
-  return static_cast<connz_sort>(found - sort_names.begin());
+  auto out = read_query<connz_options>(params);
+  if (!out) return out;
+  out->search = params.get("search");
+  return check_connz(std::move(*out));
 }
 
 result<connz_options> check_connz(connz_options options) {
-  auto bad = [](const char* text) { return troupe::error{errc::malformed, text}; };
-  if (options.sort == connz_sort::stop && options.state != connection_state::closed)
+  auto bad = [](std::string text) { return troupe::error{errc::malformed, std::move(text)}; };
+  const auto sort = connz_sort_named(options.sort);
+  if (!sort) return bad("invalid sorting option: " + options.sort);
+  if (sort == connz_sort::stop && options.state != connection_state::closed)
     return bad("sort by stop only valid on closed connections");
-  if (options.sort == connz_sort::reason && options.state != connection_state::closed)
+  if (sort == connz_sort::reason && options.state != connection_state::closed)
     return bad("sort by reason only valid on closed connections");
   options.offset = std::max<int64_t>(options.offset, 0);
   if (options.limit <= 0) options.limit = default_list_size;
@@ -236,7 +204,7 @@ connections_request connz_request(const connz_options& options) {
 std::string render_connz(const connz_options& options, const observe::connections_snapshot& all,
                          const std::string& server_id, wall_time now) {
   auto chosen = choose(options, all);
-  sort_connections(chosen, options.sort, now);
+  sort_connections(chosen, connz_sort_named(options.sort).value_or(connz_sort::cid), now);
   auto count = static_cast<int64_t>(chosen.size());
   auto first = std::min(options.offset, count);
   auto last = first + std::min(options.limit, count - first);

@@ -46,21 +46,6 @@ void write_gateway_link(json_writer& w, const observe::gateway_link_snapshot& li
 
 } // namespace
 
-result<gatewayz_options> parse_gatewayz(const query& params) {
-  gatewayz_options out;
-  auto subs = params.get_subs();
-  if (!subs) return subs.error();
-  out.subs = subs->subjects;
-  out.subs_detail = subs->detail;
-  if (auto good =
-          read_flags<gatewayz_options>(params, out, {{"accs", &gatewayz_options::accounts}});
-      !good)
-    return good.error();
-  out.name = params.get("gw_name");
-  out.account = params.get("acc_name");
-  return out;
-}
-
 std::string render_gatewayz(const gatewayz_options& options, const std::string& server_id,
                             const observe::gateway_snapshot& gateways, wall_time now) {
   const auto is_shown = [&](const std::string& cluster) {

@@ -23,30 +23,6 @@ void add_connection_faults(observe::health_snapshot& health, const health_reques
 
 } // namespace
 
-result<health_request> parse_healthz(const query& params) {
-  health_request out;
-  struct field {
-    const char* name;
-    bool health_request::*member;
-  };
-  for (auto [name, member] : {field{"js-enabled", &health_request::js_enabled},
-                              field{"js-enabled-only", &health_request::js_enabled_only},
-                              field{"js-server-only", &health_request::js_server_only},
-                              field{"js-meta-only", &health_request::js_meta_only},
-                              field{"leaf-remotes-connected",
-                                    &health_request::leaf_remotes_connected},
-                              field{"operators-valid", &health_request::operators_valid},
-                              field{"details", &health_request::details}}) {
-    auto b = params.get_bool(name);
-    if (!b) return b.error();
-    out.*member = *b;
-  }
-  out.account = params.get("account");
-  out.stream = params.get("stream");
-  out.consumer = params.get("consumer");
-  return out;
-}
-
 std::optional<observe::health_snapshot> check_healthz(const health_request& request) {
   std::string text;
   if (request.account.empty() && !request.stream.empty())

@@ -2,14 +2,11 @@
 #pragma once
 
 #include "http/monitor_source.hpp"
-#include "http/query.hpp"
 
 #include <optional>
 #include <string>
 
 namespace troupe::http {
-
-result<health_request> parse_healthz(const query& params);
 
 /// The answer to arguments that contradict each other; nothing when they are fine.
 std::optional<observe::health_snapshot> check_healthz(const health_request& request);

@@ -4,15 +4,6 @@
 
 namespace troupe::http {
 
-result<ipqueuesz_options> parse_ipqueuesz(const query& params) {
-  ipqueuesz_options out;
-  if (auto good = read_flags<ipqueuesz_options>(params, out, {{"all", &ipqueuesz_options::all}});
-      !good)
-    return good.error();
-  out.filter = params.get("queues");
-  return out;
-}
-
 std::string render_ipqueuesz(const ipqueuesz_options& options, const observe::node_snapshot& node) {
   return document([&](json_writer& w) {
     for (auto& queue : node.queues) {

@@ -154,31 +154,6 @@ void write_disabled_config(json_writer& w) {
 
 } // namespace
 
-result<jsz_options> parse_jsz(const query& params) {
-  using o = jsz_options;
-  jsz_options out;
-  auto good = read_flags<o>(params, out,
-                            {{"accounts", &o::accounts},
-                             {"streams", &o::streams},
-                             {"consumers", &o::consumers},
-                             {"direct-consumers", &o::direct_consumers},
-                             {"config", &o::config}});
-  if (!good) return good.error();
-  auto offset = params.get_int("offset");
-  if (!offset) return offset.error();
-  auto limit = params.get_int("limit");
-  if (!limit) return limit.error();
-  good = read_flags<o>(params, out,
-                       {{"leader-only", &o::leader_only},
-                        {"raft", &o::raft},
-                        {"stream-leader-only", &o::stream_leader_only}});
-  if (!good) return good.error();
-  out.offset = *offset;
-  out.limit = *limit;
-  out.account = params.get("acc");
-  return out;
-}
-
 result<std::string> render_jsz(jsz_options options, const jetstream_snapshot* all,
                                const std::string& server_id, wall_time now) {
   const bool leads = all != nullptr && (!all->is_clustered() || all->meta->is_leader);

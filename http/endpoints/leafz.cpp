@@ -36,14 +36,6 @@ void write_leaf_link(json_writer& w, const observe::leaf_link_snapshot& link, bo
 
 } // namespace
 
-result<leafz_options> parse_leafz(const query& params) {
-  leafz_options out;
-  if (auto good = read_flags<leafz_options>(params, out, {{"subs", &leafz_options::subs}}); !good)
-    return good.error();
-  out.account = params.get("acc");
-  return out;
-}
-
 std::string render_leafz(const leafz_options& options, const observe::node_snapshot& node,
                          const observe::leaf_snapshot& leafs, wall_time now) {
   const auto is_wanted = [&](const observe::leaf_link_snapshot& link) {

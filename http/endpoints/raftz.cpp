@@ -69,8 +69,6 @@ void write_raftz_group(json_writer& w, const shown_group& group, const std::stri
 
 } // namespace
 
-raftz_options parse_raftz(const query& params) { return {params.get("acc"), params.get("group")}; }
-
 result<std::string> render_raftz(const raftz_options& options,
                                  const observe::jetstream_snapshot* all) {
   if (all == nullptr || !all->is_clustered() || !all->replication)

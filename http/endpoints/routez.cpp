@@ -44,12 +44,6 @@ void write_route(json_writer& w, const observe::route_snapshot& route,
 
 } // namespace
 
-result<routez_options> parse_routez(const query& params) {
-  auto subs = params.get_subs();
-  if (!subs) return subs.error();
-  return routez_options{subs->subjects, subs->detail};
-}
-
 routed_interest wanted_interest(const routez_options& options) {
   return options.subs || options.subs_detail ? routed_interest::list : routed_interest::count;
 }

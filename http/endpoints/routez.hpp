@@ -5,17 +5,8 @@
 
 #include "actors/observe/cluster_snapshot.hpp"
 #include "http/monitor_source.hpp"
-#include "http/query.hpp"
 
 namespace troupe::http {
-
-struct routez_options {
-  bool subs = false;
-  bool subs_detail = false;
-};
-
-/// An error is the text of a 400.
-result<routez_options> parse_routez(const query& params);
 
 /// What the source is to be asked for.
 routed_interest wanted_interest(const routez_options& options);

@@ -1,6 +1,7 @@
 #include "http/endpoints/subsz.hpp"
 
 #include "http/endpoints/connz.hpp"
+#include "http/page_query.hpp"
 #include "http/render.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -10,20 +11,10 @@
 namespace troupe::http {
 
 result<subsz_options> parse_subsz(const query& params) {
-  subsz_options out;
-  auto subs = params.get_bool("subs");
-  if (!subs) return subs.error();
-  auto offset = params.get_int("offset");
-  if (!offset) return offset.error();
-  auto limit = params.get_int("limit");
-  if (!limit) return limit.error();
-  out.subs = *subs;
-  out.offset = *offset;
-  out.limit = *limit;
-  out.account = params.get("acc");
-  out.search = params.get("search");
-  out.test = params.get("test");
-  return check_subsz(std::move(out));
+  auto out = read_query<subsz_options>(params);
+  if (!out) return out;
+  out->search = params.get("search");
+  return check_subsz(std::move(*out));
 }
 
 result<subsz_options> check_subsz(subsz_options options) {

@@ -8,15 +8,6 @@
 
 namespace troupe::http {
 
-struct subsz_options {
-  bool subs = false;
-  int64_t offset = 0;
-  int64_t limit = 1024;
-  std::string account;
-  std::string test; // only subscriptions that a publish to this subject would reach
-  std::string search = {}; // ours: a part of subject, queue group or account
-};
-
 result<subsz_options> parse_subsz(const query& params);
 
 /// Refuses a test subject that cannot be published to; puts offset and limit into their bounds.

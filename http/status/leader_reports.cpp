@@ -123,18 +123,6 @@ bool has_whole_catalog(const observe::jetstream_snapshot& all) {
 
 } // namespace
 
-result<leader_request> read_leader_request(json_options& in) {
-  leader_request out{{in.text("account"), in.text("stream"), in.text("consumer"), in.text("search"),
-                      in.unsigned_integer("limit")},
-                     in.unsigned_integer("max_bytes"),
-                     in.flag("no_login"),
-                     in.flag("no_domain"),
-                     in.flag("relay")};
-  if (out.question.limit == 0 && (out.question.account.empty() || out.question.stream.empty()))
-    return error{errc::malformed, "give a limit for a list, or an account and a stream"};
-  return out;
-}
-
 result<std::string> leader_reports::backlogz(const leader_question& question,
                                              observe::wall_time now) {
   const auto node = source_.node();

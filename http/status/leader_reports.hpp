@@ -16,7 +16,6 @@
 
 #include "http/endpoints/backlogz.hpp"
 #include "http/endpoints/stopz.hpp"
-#include "http/json_options.hpp"
 #include "http/monitor_source.hpp"
 #include "http/status/peer_poll.hpp"
 
@@ -30,7 +29,6 @@ struct leader_request {
   bool needs_no_domain = false; // the system account's filter `domain` cannot say this
   bool is_relayed = false;      // for the whole page, as the `report` of the answer
 };
-result<leader_request> read_leader_request(json_options& in);
 
 class leader_reports {
 public:

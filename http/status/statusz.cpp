@@ -6,6 +6,7 @@
 
 #include "config/version.hpp"
 #include "http/endpoints/actorz.hpp"
+#include "http/page_query.hpp"
 #include "http/render.hpp"
 #include "http/status/backup_status.hpp"
 #include "http/status/dashboard_address.hpp"
@@ -263,11 +264,9 @@ void write_peer_figures(json_writer& w, std::string_view answer) {
 
 result<statusz_options> parse_statusz(const query& params) {
   statusz_options out;
-  const auto read = read_flags<statusz_options>(params, out,
-                                                {{"links", &statusz_options::links},
-                                                 {"peers", &statusz_options::peers},
-                                                 {"busy", &statusz_options::busy}});
-  if (!read) return read.error();
+  for (const auto& [name, flag] : {std::pair{"links", &out.links}, std::pair{"peers", &out.peers},
+                                   std::pair{"busy", &out.busy}})
+    if (const auto read = read_parameter(params, name, flag); !read) return read.error();
   return out;
 }
 

@@ -106,6 +106,10 @@ std::string_view kind_of(char first) {
 
 } // namespace
 
+std::string unmarshal_error(std::string_view what) {
+  return "json: cannot unmarshal " + std::string{what};
+}
+
 void json_decoder::skip_blanks() {
   if (!rest_.empty() && rest_.front() > ' ') return;
   rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
@@ -153,9 +157,8 @@ void json_decoder::skip_separator() {
 }
 
 std::string json_decoder::type_error(std::string_view what, std::string_view go_type) const {
-  std::string text = "json: cannot unmarshal ";
-  text += what;
-  text += struct_.empty() ? " into Go value" : " into Go struct field ";
+  std::string text = unmarshal_error(what);
+  text += path_.empty() ? " into Go value" : " into Go struct field ";
   text += struct_;
   for (const std::string_view field : path_) {
     text += '.';

@@ -22,6 +22,9 @@ namespace troupe {
 /// Longer lists are refused: what a document makes of memory stays in proportion to its bytes.
 inline constexpr size_t max_json_list = 65'536;
 
+/// Returns the text of an error about a wrong type. `what` names the value and its target.
+std::string unmarshal_error(std::string_view what);
+
 class json_decoder {
 public:
   /// `value`: one well-formed value, see syntax.hpp.

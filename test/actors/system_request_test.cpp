@@ -137,3 +137,21 @@ TEST_CASE("system request: what does not fit is refused in the server's words", 
   CHECK(refusal(system_call::connz, "{\"user\":\"" + std::string(max_request_options_bytes, 'x') + "\"}")
         == "request options of more than 65536 bytes");
 }
+
+TEST_CASE("system request: the first wrong member is named, by its place in Go's type", "[system]") {
+  const std::string wrong = "json: cannot unmarshal ";
+  CHECK(refusal(system_call::connz, R"({"HOST":1,"limit":"x"})")
+        == wrong + "number into Go struct field ConnzEventOptions.EventFilterOptions.host of type string");
+  CHECK(refusal(system_call::connz, R"({"state":"open","host":1})")
+        == wrong + "string into Go struct field ConnzEventOptions.ConnzOptions.state of type server.ConnState");
+  CHECK(refusal(system_call::connz, R"({"sort":true})")
+        == wrong + "bool into Go struct field ConnzEventOptions.ConnzOptions.sort of type server.SortOpt");
+  CHECK(refusal(system_call::idz, R"({"tags":[null]})")
+        == wrong + "number into Go struct field EventFilterOptions.tags of type string");
+  CHECK(refusal(system_call::kick, R"({"cid":1.5})")
+        == wrong + "number 1.5 into Go struct field KickClientReq.cid of type uint64");
+  CHECK(refusal(system_call::account_nsubs, R"({"acc":1,"queue":"q"})")
+        == wrong + "number into Go struct field accNumSubsReq.acc of type string");
+  CHECK(refusal(system_call::account_nsubs, R"({"queue":"q","acc":1})") == "illegal base64 data in queue");
+  CHECK(refusal(system_call::connz, R"({"search":1,"limit":null})") == "accepted");
+}

@@ -67,6 +67,11 @@ TEST_CASE("page request: bad options are refused, a filter that excludes is sile
   CHECK(code("CONNZ", R"({"cid":-1})") == 400);
   CHECK(code("STATZ", R"({"accounts":[1]})") == 400);
   CHECK(code("CONNZ", std::string(70000, ' ')) == 400);
+  CHECK(ask(source, "LEADERZ", R"({"limit":-1})").error
+        == "json: cannot unmarshal number into Go struct field .limit of type uint64");
+  CHECK(ask(source, "JSZ", R"({"troupe_groups":1})").error
+        == "json: cannot unmarshal number into Go struct field .troupe_groups of type bool");
+  CHECK(code("LEADERZ", R"({"account":"A"})") == 500);
   CHECK(ask(source, "CONNZ", R"({"sort":"foo"})").error == "invalid sorting option: foo");
   CHECK(code("CONNZ", R"({"sort":"foo"})") == 500);
   CHECK(ask(source, "CONNZ", R"({"filter_subject":"a"})").error

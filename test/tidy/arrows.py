@@ -11,6 +11,7 @@ ALLOWED = {
     "protocol": [],
     "protocol/subject": ["protocol"],
     "protocol/json": ["protocol"],
+    "protocol/monitor": ["protocol/json"],
     "protocol/headers": ["protocol"],
     "protocol/client": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/peer": ["protocol/client"],
