@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <concepts>
 
-#include "protocol/json/reader.hpp"
+#include "protocol/json/fields.hpp"
 
 namespace troupe {
 namespace {
@@ -12,15 +12,12 @@ using simdjson::dom::element;
 
 // Reading a value never touches `out` for null and is false for a wrong type.
 
-bool read(const element& v, bool& out) { return v.get(out) == simdjson::SUCCESS; }
-bool read(const element& v, int64_t& out) { return v.get(out) == simdjson::SUCCESS; }
-bool read(const element& v, uint64_t& out) { return v.get(out) == simdjson::SUCCESS; }
-bool read(const element& v, std::string& out) {
-  std::string_view text;
-  if (v.get(text) != simdjson::SUCCESS) return false;
-  out = text;
-  return true;
+template <class T>
+bool read(const element& v, T& out) {
+  return read_json(v, out);
 }
+// read_json stops at the largest signed number.
+bool read(const element& v, uint64_t& out) { return v.get(out) == simdjson::SUCCESS; }
 
 // What is inside what, so that take() finds them all.
 using signing_key_map = decltype(account_claims::signing_keys);
@@ -67,10 +64,6 @@ bool read_list(const element& v, std::vector<T>& out, R&& read_one) {
     if (!item.is_null() && !read_one(item, out.back())) return false;
   }
   return true;
-}
-
-bool read(const element& v, claim_strings& out) {
-  return read_list(v, out, [](const element& item, std::string& s) { return read(item, s); });
 }
 
 /// One member of a JSON object and where it goes. Names are tried in order.
