@@ -60,7 +60,6 @@ public:
   nanos heard_at() const { return heard_at_; }
   bool is_open() const { return phase_ == phase::open; }
   uint64_t confirmed() const { return confirmed_; }
-  bool has_unconfirmed() const { return confirmed_ < last_; }
   size_t backlog_bytes() const { return kept_bytes_ + open_.view().size(); }
   /// As the welcome has chosen it.
   level_number level() const { return level_; }
