@@ -220,8 +220,9 @@ int main(int argc, char** argv) {
   using namespace troupe;
   std::vector<std::string> args(argv + 1, argv + argc);
   hide_arguments(argc, argv);
-  if (!args.empty() && args[0] == "store") return run_store_command(std::span{args}.subspan(1));
-  if (const auto code = run_operator_command(args)) return *code;
+  if (const auto command = config::command_arguments(args))
+    return command->front() == "store" ? run_store_command(std::span{*command}.subspan(1))
+                                       : run_operator_command(*command);
   config::cli_result cli = config::parse_command_line(args, environment());
   if (!cli.output.empty()) std::fputs(cli.output.c_str(), stdout);
   if (!cli.diagnostics.empty()) std::fputs(cli.diagnostics.c_str(), stderr);

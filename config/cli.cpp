@@ -5,6 +5,7 @@
 #include "config/load_context.hpp"
 #include "config/option_table.hpp"
 #include "config/reference_page.hpp"
+#include "config/subcommands.hpp"
 #include "protocol/text.hpp"
 
 #include <algorithm>
@@ -200,6 +201,30 @@ scanned scan(std::span<const std::string> args) {
   return out;
 }
 
+/// Finds the word that stands for a command among arguments that `scan` has refused: the name of
+/// a command, or any word behind a flag that only commands have.
+std::optional<size_t> find_command_word(std::span<const std::string> args) {
+  bool has_command_flag = false;
+  bool may_be_value = false; // of an unknown flag
+  for (size_t i = 0; i < args.size(); ++i) {
+    const std::string_view arg = args[i];
+    if (!arg.starts_with('-')) {
+      if (find_subcommand(arg) || (has_command_flag && !may_be_value)) return i;
+      may_be_value = false;
+      continue;
+    }
+    const size_t equals = arg.find('=');
+    const std::string_view name = trim(arg.substr(0, equals), "-");
+    const flag_row* const row = find_flag(name);
+    const flag_help* const own = row ? nullptr : find_command_flag("--" + std::string(name));
+    has_command_flag = has_command_flag || own;
+    may_be_value = !row && !own && equals == arg.npos && !name.empty();
+    const bool takes_value = row ? row->kind != flag_kind::boolean : own && !own->value.empty();
+    if (takes_value && equals == arg.npos) ++i;
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> last(const flag_values& flags, std::string_view key) {
   for (auto i = flags.rbegin(); i != flags.rend(); ++i)
     if (i->first == key) return i->second;
@@ -218,10 +243,17 @@ cli_result failed(std::string text) {
   return out;
 }
 
+cli_result unrecognized_command(const std::string& word) {
+  const std::string text = "unrecognized command: " + go_quote(word);
+  if (!find_subcommand(word)) return failed(text);
+  return failed(text + " behind the options of a server. Begin with `troupe " + word + "`");
+}
+
 /// Actions that need no configuration. Nothing: go on.
 std::optional<cli_result> immediate_action(const scanned& in, const parse_environment& env) {
   cli_result out;
   auto word = in.words.empty() ? std::string{} : lower_case(in.words[0]);
+  if (find_subcommand(word) && !is_on(in.flags, "help")) return unrecognized_command(in.words[0]);
   if (is_on(in.flags, "version")) {
     out.action = cli_action::print_version;
   } else if (is_on(in.flags, "help")) {
@@ -240,7 +272,7 @@ std::optional<cli_result> immediate_action(const scanned& in, const parse_enviro
   } else if (word == "version" || word == "help") {
     out.action = word == "help" ? cli_action::print_help : cli_action::print_version;
   } else if (!in.words.empty()) {
-    return failed("unrecognized command: " + go_quote(in.words[0]));
+    return unrecognized_command(in.words[0]);
   } else if (auto text = last(in.flags, "signal"); text && !text->empty()) {
     auto request = parse_signal(*text, env);
     if (!request) return failed(request.error().context);
@@ -464,9 +496,20 @@ result<signal_request> parse_signal(const std::string& text, const parse_environ
   return bad("unknown signal " + go_quote(out.name));
 }
 
+std::optional<std::vector<std::string>> command_arguments(std::span<const std::string> args) {
+  const std::optional<size_t> at = scan(args).problem.empty() ? 0 : find_command_word(args);
+  if (!at || args.empty() || !find_subcommand(args[*at])) return std::nullopt;
+  std::vector<std::string> out(args.begin(), args.end());
+  const auto name = out.begin() + static_cast<std::ptrdiff_t>(*at);
+  std::rotate(out.begin(), name, name + 1);
+  return out;
+}
+
 cli_result parse_command_line(std::span<const std::string> args, const parse_environment& env) {
   auto in = scan(args);
   if (!in.problem.empty()) {
+    if (const auto at = find_command_word(args); at && args[*at] != "help")
+      return unrecognized_command(args[*at]);
     // Go prints the usage after the problem, and its exit code is 0.
     cli_result out;
     out.action = cli_action::print_help;

@@ -58,6 +58,10 @@ struct cli_result {
   std::vector<diagnostic> notices; // options accepted but not built; to be logged at start
 };
 
+/// Returns `args` with the command's name first if they call a command, such as `--json backup DIR`.
+/// Returns nothing if they are for parse_command_line.
+std::optional<std::vector<std::string>> command_arguments(std::span<const std::string> args);
+
 /// `args` without the program's name. Reads the configuration file through `env`.
 cli_result parse_command_line(std::span<const std::string> args, const parse_environment& env);
 

@@ -404,6 +404,13 @@ const subcommand* find_subcommand(std::string_view name) {
   return nullptr;
 }
 
+const flag_help* find_command_flag(std::string_view spelling) {
+  for (const subcommand& command : subcommands())
+    for (const flag_help& one : command.flags)
+      if (one.spellings.front() == spelling) return &one;
+  return nullptr;
+}
+
 std::string subcommand::help() const {
   constexpr size_t doc_column = 28;
   std::string out =
@@ -441,7 +448,7 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
     if (name == "--h" || name == "--help") {
       out.help = true;
     } else if (std::ranges::none_of(command->flags, is_named)) {
-      return wrong("unknown flag " + go_quote(arg));
+      return wrong("unknown flag " + go_quote(arg.substr(0, equals))); // a value may be secret
     } else if (bool* const is_set = switch_of(out, name)) {
       if (equals != arg.npos) return wrong(name + " takes no value");
       *is_set = true;

@@ -26,6 +26,8 @@ struct subcommand {
 const std::vector<subcommand>& subcommands();
 /// nullptr: there is none of that name.
 const subcommand* find_subcommand(std::string_view name);
+/// Finds the flag of that spelling in any command, or returns nullptr.
+const flag_help* find_command_flag(std::string_view spelling);
 
 /// A kind that `troupe fail` takes, and the `name()` of its actors.
 struct actor_kind {

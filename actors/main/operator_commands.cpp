@@ -273,9 +273,7 @@ int run_top(const operator_command& command) {
 
 } // namespace
 
-std::optional<int> run_operator_command(std::span<const std::string> args) {
-  if (args.empty() || args[0] == "store" || config::find_subcommand(args[0]) == nullptr)
-    return std::nullopt;
+int run_operator_command(std::span<const std::string> args) {
   const auto command = config::parse_operator_command(args);
   if (!command) {
     fmt::print(stderr, "troupe {0}: {1}\nSee `troupe {0} --help`.\n", args[0],

@@ -1,13 +1,12 @@
-// `troupe reload`, `troupe cluster`, `troupe mqtt`, `troupe status` and `troupe top`.
+// Runs the commands of config/subcommands.hpp.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 
 namespace troupe {
 
-/// The exit code; nothing if `args` begin with none of these commands.
-std::optional<int> run_operator_command(std::span<const std::string> args);
+/// Runs the command whose name `args` begin with, and returns its exit code.
+int run_operator_command(std::span<const std::string> args);
 
 } // namespace troupe

@@ -12,8 +12,6 @@
 #include <fstream>
 #include <vector>
 
-#include "config/subcommands.hpp"
-
 namespace troupe {
 
 namespace {
@@ -23,8 +21,9 @@ bool is_server_name(const std::string& name) { return name == "nats-server" || n
 /// `troupe top` in another terminal is no server.
 bool runs_subcommand(const std::filesystem::path& process) {
   std::ifstream words(process / "cmdline");
-  std::string word;
-  return std::getline(words, word, '\0') && std::getline(words, word, '\0') && config::find_subcommand(word);
+  std::vector<std::string> args;
+  for (std::string word; std::getline(words, word, '\0');) args.push_back(word);
+  return !args.empty() && config::command_arguments(std::span{args}.subspan(1));
 }
 
 /// Processes whose program is a NATS server, ours included under either name; not this one.

@@ -1,0 +1,50 @@
+"""What all commands share: their place on the command line, help, exit codes and ways to name a server."""
+
+import json
+import pathlib
+import unittest
+
+from harness import run_binary, server_binary
+from harness.jetstream import Asker, StreamCase
+from harness.server import is_troupe
+
+
+@unittest.skipUnless(is_troupe(server_binary()), "the commands of Troupe")
+class Commands(StreamCase):
+    def setUp(self) -> None:
+        self.here = pathlib.Path(self.folder())
+
+    def troupe(self, *args: object) -> tuple[int, str]:
+        done = run_binary(*map(str, args), cwd=self.here)
+        return done.returncode, (done.stdout + done.stderr).decode()
+
+    def expect(self, code: int, text: str, *args: object) -> None:
+        got = self.troupe(*args)
+        self.assertEqual((got[0], text in got[1]), (code, True), (args, got))
+
+    def test_flags_may_stand_before_the_command(self) -> None:
+        server = self.start()
+        a = Asker(self, server)
+        a.create("backup")
+        for _ in range(37):
+            a.publish("backup", "x")
+        for verb in "backup", "restore":
+            code, text = self.troupe("--json", "--stream", "backup", verb, "saved", server.pid)
+            self.assertEqual((code, json.loads(text.splitlines()[0])["messages"]), (0, 37), text)
+
+    def test_a_command_that_did_not_run_fails(self) -> None:
+        for words in "backup to", "restore from", "migrate", "redrive DEAD", "store check from", "cluster upgrade":
+            for flags, code in ("--nope", 2), ("--nope 1", 2), ("-p x", 2), ("-v", 1), ("-D", 1):
+                self.assertEqual(self.troupe(*flags.split(), *words.split())[0], code, (flags, words))
+        self.expect(1, "Begin with `troupe backup`", "-c", "a.conf", "backup", "to")
+        self.expect(1, 'unrecognized command: "save"', "--json", "save", "to")
+        self.assertNotIn("hunter2", self.troupe("--pass=hunter2", "--json", "backup", "to")[1])
+        self.assertEqual(list(self.here.iterdir()), [])
+
+    def test_an_unknown_flag_without_a_command_exits_with_0(self) -> None:
+        for args in "--json", "--nope -sd store", "--nope word", "--json --nope word", "--json help backup":
+            self.expect(0, "flag provided but not defined", *args.split())
+
+
+if __name__ == "__main__":
+    unittest.main()
