@@ -61,7 +61,9 @@ class OneServer(ConsumerCase):
                               "Troupe-Dead-Reason": "max_deliver"}.items(), letter.headers.items())
         self.assertEqual(texts(command(self.node, "redrive", "D", "--dry-run"), "would_send"), {"$G S": "1 dead letter"})
         self.assertEqual(texts(command(self.node, "redrive", "D", "--subject", "dead.other"), "sent"), {})
-        self.assertEqual(texts(command(self.node, "redrive", "D"), "sent"), {"$G S": "1 dead letter"})
+        sent, summary = lines = command(self.node, "redrive", "D")
+        self.assertEqual(texts(lines, "sent"), {"$G S": "1 dead letter"})
+        self.assertEqual((sent["letters"], summary["letters"], summary["failed"]), (1, 1, 0))
         back = self.reader().pull().next()
         self.assertEqual((back.subject, back.body, back.seq, back.deliveries, back.headers["Trace"]), ("s.a", b"job", 2, 1, "t"))
         self.assertEqual(self.state("D")["messages"], 0)
@@ -241,6 +243,8 @@ class Replicas(ReplicaCase):
         for more in ((), ("--origin", "PAY")):
             lines = command(via, *redrive, *more, code=1)
             self.assertEqual((sum("may be forged" in one["text"] for one in lines), owner.bodies("PAY")), (4, {1: b"allowed"}))
+            self.assertEqual(([one["seq"] for one in lines if one["event"] == "failed"], lines[-1]["failed"]), ([2, 3, 4, 5], 4))
+        self.assertIn('with --account, such as "A"', command(via, "redrive", "DEAD", code=1)[0]["error"])
         self.assertIn("needs --origin", command(via, *redrive, "--force", code=1)[0]["error"])
         self.assertEqual(texts(command(via, *redrive, "--origin", "PAY", "--force"), "sent"), {"A PAY": "4 dead letters"})
 

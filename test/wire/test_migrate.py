@@ -54,13 +54,20 @@ class AtRest(MigrationCase):
         streams = ("S", "ONE", "KV", "EMPTY")
         before = view(a, *streams), view(b, "S")
 
-        self.assertEqual([e["event"] for e in self.events("--dry-run")], ["would move"] * 5 + ["summary"])
+        events = self.events("--dry-run")
+        self.assertEqual([e["event"] for e in events], ["would move"] * 5 + ["summary"])
+        state = a.api("STREAM.INFO.S")["state"]
+        counts = {"account": "A", "stream": "S", "messages": state["messages"], "consumers": state["consumer_count"]}
+        self.assertEqual([e["bytes"] for e in events if counts.items() <= e.items()], [state["bytes"]])
         self.assertEqual((self.served_here(), view(a, *streams)), (set(), before[0]))
         self.assertIn("1 moved now, 0 before, 4 left", self.migrate("--account", "A", "--stream", "KV"))
         self.assertEqual(a.api("STREAM.NAMES")["streams"], sorted(streams))
         self.assertEqual([one["config"]["name"] for one in a.api("STREAM.LIST")["streams"]], sorted(streams))
         self.assertEqual([a.api("STREAM.NAMES", {"subject": s})["streams"] for s in ("kv.a", "s.a")], [["KV"], ["S"]])
-        self.assertIn("4 moved now, 1 before, 0 left", self.migrate(at=1))
+        events = [json.loads(line) for line in self.migrate("--json", at=1).splitlines()]
+        self.assertIn("4 moved now, 1 before, 0 left", events[-1]["text"])
+        self.assertEqual([events[-1][name] for name in ("moved", "moved_before", "left", "failed")], [4, 1, 0, 0])
+        self.assertEqual([e["last_seq"] for e in events if counts.items() <= e.items()], [state["last_seq"]])
         self.assertEqual((view(a, *streams), view(b, "S")), before)
         self.assertEqual(len(self.group()["replicas"]), 2)
 

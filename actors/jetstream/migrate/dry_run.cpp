@@ -43,6 +43,9 @@ public:
                                    observe::format_bytes(static_cast<double>(now->state.bytes)),
                                    observe::format_count(consumers->size(), "consumer"),
                                    failed_jobs_text(positions->failed)),
+                       {{"messages", now->state.messages},
+                        {"bytes", now->state.bytes},
+                        {"consumers", consumers->size()}},
                        position_remarks(positions->repeats, positions->failed)};
     const auto keeps_up = gets_keep_up(now->state);
     if (!keeps_up) return keeps_up.error();

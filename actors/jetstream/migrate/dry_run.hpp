@@ -12,6 +12,7 @@ namespace troupe::jetstream {
 
 struct dry_run_result {
   std::string figures;
+  event_counts counts;
   std::vector<move_remark> remarks;
 };
 

@@ -76,7 +76,10 @@ public:
                       observe::format_count(one.consumers.size(), "consumer"),
                       failed_jobs_text(one.report.failed), observe::format_span(pause_),
                       difference.empty() ? "; compared" : "");
-      note(run_event::kind::moved, one, figures);
+      note(run_event::kind::moved, one, figures,
+           {{"messages", one.report.messages},
+            {"last_seq", one.report.last},
+            {"consumers", one.consumers.size()}});
       for (const move_remark& remark : position_remarks(one.report.repeats, one.report.failed))
         note(run_event::kind::warning, one, remark.text);
       if (!difference.empty()) note(run_event::kind::failed, one, difference);
@@ -96,8 +99,9 @@ private:
   };
 
   std::string label_of(const member& one) const { return account_ + " > " + one.theirs.name(); }
-  void note(run_event::kind what, const member& of, std::string text) const {
-    run_.journal.add({what, account_, of.theirs.name(), std::move(text),
+  void note(run_event::kind what, const member& of, std::string text,
+            event_counts counts = {}) const {
+    run_.journal.add({what, account_, of.theirs.name(), std::move(text), std::move(counts),
                       what == run_event::kind::moved ? pause_ : nanos{}});
   }
   result<void> check_interrupt() const {

@@ -284,7 +284,8 @@ private:
         if (remark.remedy.empty()) warn(account, name, remark.text);
         else would_move &= run_.accepts(account, name, remark.text + ". " + remark.remedy);
       if (group.front() != name) found->figures += "; in one pause with " + group.front();
-      events.push_back({run_event::kind::would_move, account, name, std::move(found->figures)});
+      events.push_back({run_event::kind::would_move, account, name, std::move(found->figures),
+                        std::move(found->counts)});
     }
     if (would_move)
       for (const run_event& event : events)
@@ -301,7 +302,14 @@ private:
       text += fmt::format(". A user who connects to nats-server during the run, and may subscribe "
                           "to `{}>`, could read the transfer",
                           migration_inbox_prefix);
-    run_.journal.add({run_event::kind::summary, {}, {}, std::move(text)});
+    run_.journal.add({run_event::kind::summary,
+                      {},
+                      {},
+                      std::move(text),
+                      {{"moved", moved_},
+                       {"moved_before", earlier_},
+                       {"left", left_},
+                       {"failed", run_.journal.progress().failures}}});
   }
 
   const run_parts& run_;

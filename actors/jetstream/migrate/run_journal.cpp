@@ -47,6 +47,8 @@ void run_journal::add(const run_event& event) {
     w.member_if("account", journal_text(event.account));
     w.member_if("stream", journal_text(event.stream));
     w.member("text", journal_text(event.text));
+    for (const auto& [name, count] : event.counts)
+      w.member(name, count);
     w.member_if("pause", event.pause.count());
     w.end_object();
   }

@@ -8,6 +8,9 @@
 #include <deque>
 #include <mutex>
 #include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "actors/observe/migration_progress.hpp"
 #include "protocol/codec/field_codec.hpp"
@@ -19,6 +22,9 @@ struct migration_options {
   bool is_dry_run = false, is_forced = false, as_json = false;
 };
 
+/// The counts in an event's text, by their names in the output of `--json`.
+using event_counts = std::vector<std::pair<std::string_view, std::uint64_t>>;
+
 struct run_event {
   enum class kind : std::uint8_t {
     moved = 0,
@@ -28,6 +34,7 @@ struct run_event {
     summary = 4
   } what{};
   std::string account, stream, text;
+  event_counts counts{};
   std::chrono::nanoseconds pause{};
 };
 
