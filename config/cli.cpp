@@ -1,5 +1,6 @@
 #include "config/cli.hpp"
 
+#include "config/command_help.hpp"
 #include "config/doubts.hpp"
 #include "config/fault.hpp"
 #include "config/load_context.hpp"
@@ -245,7 +246,7 @@ cli_result failed(std::string text) {
 
 cli_result unrecognized_command(const std::string& word) {
   const std::string text = "unrecognized command: " + go_quote(word);
-  if (!find_subcommand(word)) return failed(text);
+  if (!find_subcommand(word)) return failed(text + suggest_command(word));
   return failed(text + " behind the options of a server. Begin with `troupe " + word + "`");
 }
 
@@ -253,7 +254,9 @@ cli_result unrecognized_command(const std::string& word) {
 std::optional<cli_result> immediate_action(const scanned& in, const parse_environment& env) {
   cli_result out;
   auto word = in.words.empty() ? std::string{} : lower_case(in.words[0]);
-  if (find_subcommand(word) && !is_on(in.flags, "help")) return unrecognized_command(in.words[0]);
+  if (find_subcommand(word)) return unrecognized_command(in.words[0]);
+  if (word == "help" && in.words.size() > 1 && in.words[1] != "help" && in.words[1] != "version")
+    return unrecognized_command(in.words[1]);
   if (is_on(in.flags, "version")) {
     out.action = cli_action::print_version;
   } else if (is_on(in.flags, "help")) {
@@ -497,7 +500,12 @@ result<signal_request> parse_signal(const std::string& text, const parse_environ
 }
 
 std::optional<std::vector<std::string>> command_arguments(std::span<const std::string> args) {
-  const std::optional<size_t> at = scan(args).problem.empty() ? 0 : find_command_word(args);
+  const scanned in = scan(args);
+  const size_t topic = !in.words.empty() && in.words[0] == "help" ? 1 : 0;
+  if ((topic == 1 || is_on(in.flags, "help")) && topic < in.words.size()
+      && find_subcommand(in.words[topic]))
+    return std::vector<std::string>{in.words[topic], "--help"};
+  const std::optional<size_t> at = in.problem.empty() ? 0 : find_command_word(args);
   if (!at || args.empty() || !find_subcommand(args[*at])) return std::nullopt;
   std::vector<std::string> out(args.begin(), args.end());
   const auto name = out.begin() + static_cast<std::ptrdiff_t>(*at);

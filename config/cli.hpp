@@ -59,7 +59,7 @@ struct cli_result {
 };
 
 /// Returns `args` with the command's name first if they call a command, such as `--json backup DIR`.
-/// Returns nothing if they are for parse_command_line.
+/// `help backup` becomes `backup --help`. Returns nothing if they are for parse_command_line.
 std::optional<std::vector<std::string>> command_arguments(std::span<const std::string> args);
 
 /// `args` without the program's name. Reads the configuration file through `env`.

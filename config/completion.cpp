@@ -120,6 +120,7 @@ std::string bash_completion() {
   for (auto& command : subcommands())
     cases += "  " + command.name + ")\n    compopt -o default 2>/dev/null\n"
              + bash_flags(command.flags, command.verbs + " --help");
+  cases += "  help) " + bash_values({completes::words, subcommand_names()}) + " ;;\n";
   return R"(# shellcheck shell=bash
 # Completion of troupe's command line.
 _troupe() {
@@ -131,7 +132,7 @@ _troupe() {
     flag=${COMP_WORDS[COMP_CWORD - 2]}
   fi
   if ((COMP_CWORD > 1)); then command=${COMP_WORDS[1]}; else commands=')"
-         + subcommand_names() + "'; fi\n  case $command in\n" + cases + "  *)\n"
+         + subcommand_names() + " help version'; fi\n  case $command in\n" + cases + "  *)\n"
          + bash_flags(list_flags(help_text()), "$commands") + R"(  esac
 }
 complete -F _troupe troupe nats-server
@@ -144,8 +145,9 @@ std::string zsh_completion() {
     out += command.name + ") " + zsh_flags(command.flags) + " \\\n  '1: :'"
            + (command.verbs.empty() ? "" : " '2:command:(" + command.verbs + ")'")
            + " '*:argument:_files'; return ;;\n";
+  out += "help) _arguments '1: :' '2:command:(" + subcommand_names() + ")'; return ;;\n";
   return out + "esac\n\n" + zsh_flags(list_flags(help_text())) + " \\\n  '1::command:("
-         + subcommand_names() + ")'\n";
+         + subcommand_names() + " help version)'\n";
 }
 
 } // namespace troupe::config

@@ -1,4 +1,5 @@
 #include "config/cli.hpp"
+#include "config/command_help.hpp"
 #include "config/version.hpp"
 
 namespace troupe::config {
@@ -10,7 +11,10 @@ std::string version_text() {
 
 namespace {
 
-constexpr std::string_view help = R"(
+constexpr std::string_view server_help = R"(
+`troupe help <command>` shows the options of a command, with examples.
+Without a command, troupe runs a server. It takes the options of nats-server:
+
 Usage: nats-server [options]
 
 Server Options:
@@ -87,25 +91,16 @@ Common Options:
         --help_tls                   Show help on TLS
         --help_config                Show all options of the configuration file, as a page
 
-Commands, each with its own --help:
-  troupe reload    Reload the configuration of a running server and print the result
-  troupe status    Show the problems, figures, peers and links of a server
-  troupe top       Show problems, rates and connections until interrupted
-  troupe cluster   Bootstrap, rescue or upgrade a JetStream cluster
-  troupe migrate   Move the streams of a running nats-server cluster here
-  troupe backup    Save all streams of a running server or its cluster
-  troupe restore   Restore the streams of a backup
-  troupe redrive   Send dead letters back to where they came from
-  troupe mqtt      Delete the stored session of an MQTT client
-  troupe store     Check, dump or import the streams of a stopped server
-  troupe access    Show the account and rights of a user or token, or why its login fails
-  troupe fail      Make an actor of a running server fail, to test its supervision
-
 )";
 
 } // namespace
 
-std::string_view help_text() { return help; }
+std::string_view help_text() {
+  static const std::string text =
+      "Usage: troupe <command> [arguments]\n       troupe [options]\n\nCommands:\n" + command_list()
+      + std::string(server_help);
+  return text;
+}
 
 std::string_view help_tls_text() {
   return R"(

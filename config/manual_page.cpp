@@ -8,6 +8,7 @@
 #include "protocol/text.hpp"
 
 #include <array>
+#include <ranges>
 
 namespace troupe::config {
 
@@ -40,14 +41,27 @@ std::string flag_entry(const flag_help& flag) {
   return out + "\n" + plain_roff(flag.doc) + "\n";
 }
 
-constexpr std::string_view command_intro = R"(.SH SYNOPSIS
-.B troupe
-.RI [ options ]
-.br
-.B troupe
-.BR reload | status | top | store
-.RI [ arguments ]
-.SH DESCRIPTION
+std::string command_synopsis() {
+  std::string out = ".SH SYNOPSIS\n.B troupe\n.RI [ options ]\n";
+  for (const subcommand& command : subcommands())
+    out +=
+        ".br\n" + bold_roff("troupe " + command.name) + " " + plain_roff(command.arguments) + "\n";
+  return out + ".br\n.B troupe help\n.RI [ command ]\n";
+}
+
+std::string command_section(const subcommand& command) {
+  std::string out = ".SS troupe " + command.name + " " + plain_roff(command.arguments) + "\n"
+                    + plain_roff(command.summary + ".\n");
+  for (const auto paragraph : std::views::split(command.description, '\n'))
+    if (!paragraph.empty()) out += ".PP\n" + plain_roff(std::string_view(paragraph)) + "\n";
+  for (const std::string& example : command.examples)
+    out += ".IP\n" + bold_roff("troupe " + command.name + " " + example) + "\n";
+  for (auto& flag : command.flags)
+    out += flag_entry(flag);
+  return out;
+}
+
+constexpr std::string_view command_intro = R"(.SH DESCRIPTION
 .B troupe
 is a messaging server that speaks NATS. It takes the flags and configuration files of nats\-server.
 Flags win over the file, the file over defaults. A flag takes one dash or two, and its value after a blank or "=".
@@ -167,21 +181,17 @@ std::string option_entry(std::string_view line) {
 } // namespace
 
 std::string command_manual() {
-  auto out = title_roff("TROUPE", 1, "messaging server that speaks NATS")
-             + std::string(command_intro) + ".SH OPTIONS\n";
+  auto out = title_roff("TROUPE", 1, "messaging server that speaks NATS") + command_synopsis()
+             + std::string(command_intro) + ".SH COMMANDS\n";
+  for (const subcommand& command : subcommands())
+    out += command_section(command);
+  out += ".SH OPTIONS\n";
   std::string_view group;
   const auto flags = list_flags(help_text());
   for (auto& flag : flags) {
     if (flag.group != group) out += ".SS " + plain_roff(flag.group) + "\n";
     group = flag.group;
     out += flag_entry(flag);
-  }
-  out += ".SH COMMANDS\n";
-  for (const subcommand& command : subcommands()) {
-    out += ".SS troupe " + command.name + " " + plain_roff(command.arguments) + "\n"
-           + plain_roff(command.summary + ".\n" + command.description);
-    for (auto& flag : command.flags)
-      out += flag_entry(flag);
   }
   return out + std::string(command_rest);
 }

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <utility>
 
+#include "config/command_help.hpp"
 #include "config/duration.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/text.hpp"
@@ -30,7 +31,8 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
        "server's user.\n"
        "Exit code: 0 reloaded, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout},
-       ""},
+       "",
+       {"/run/troupe/troupe.pid"}},
       {"status",
        "[<address>]",
        "Show the problems, figures, peers and links of a server",
@@ -43,7 +45,8 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
         flag("--may-stop", "", "Show instead whether a stop of the server would harm a stream"),
         flag("--wait", "<duration>", "With --may-stop: wait this long for a yes, such as 5m"),
         flag("--accept", "<effects>", "With --may-stop: allow these effects of every stop")},
-       ""},
+       "",
+       {"127.0.0.1:8222", "--may-stop --wait 5m"}},
       {"top",
        "[<address>]",
        "Show problems, rates and connections until interrupted",
@@ -53,7 +56,8 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
         flag("--sort", "<order>", "Order of the connections (default: pending)"),
         flag("--limit", "<number>", "Rows to show (default: 20)"),
         flag("--actors", "", "Show the busiest actors and accounts instead of connections")},
-       ""},
+       "",
+       {"127.0.0.1:8222 --sort msgs_to"}},
   };
 }
 
@@ -71,7 +75,8 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "raise-level: raises the level as far as all servers speak it, and prints it.\n"
        "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout, flag("--all", "", "Rescue all streams, and the meta group")},
-       "found rescue upgrade raise-level"},
+       "found rescue upgrade raise-level",
+       {"upgrade", "rescue SHOP/ORDERS"}},
       {"migrate",
        "[<pid>|<pid file>]",
        "Move the streams of a running nats-server cluster to this one",
@@ -83,7 +88,8 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
         flag("--account", "<name>", "Only the streams of this account"),
         flag("--stream", "<name>", "Only this stream, and those that have to move with it"),
         flag("--force", "", "Accept the risks that a run without it has named")},
-       ""},
+       "",
+       {"--dry-run", "--account SHOP --stream ORDERS"}},
       {"mqtt",
        "delete <client id> [<pid>|<pid file>]",
        "Delete a stored MQTT session and its messages",
@@ -92,13 +98,15 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "of the cluster will do. Write -- before a client id that begins with a dash.\n"
        "Exit code: 0 deleted, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout, flag("--account", "<name>", "The session's account (default: $G)")},
-       "delete"},
+       "delete",
+       {"delete valve-7 --account PLANT"}},
       {"store",
        "<command>",
        "Check, dump or import the streams of a stopped server",
        "",
        {flag("--config", "<file>", "The configuration file, for the key of an encrypted store")},
-       "check dump import"},
+       "check dump import",
+       {"check /var/lib/troupe", "import /var/lib/nats /var/lib/troupe"}},
   };
 }
 
@@ -125,7 +133,8 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
         flag("--run", "<number>", "With --verify: this run (default: the last)"),
         flag("--forget", "",
              "Drop the directory from the server's status instead; deletes no run")},
-       ""},
+       "",
+       {"/mnt/backups/troupe --keep 28", "/mnt/backups/troupe --list"}},
       {"restore",
        "<directory> [<pid>|<pid file>]",
        "Restore the streams of a backup to a running server or its cluster",
@@ -145,7 +154,8 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
         flag("--no-placement", "", "Remove each placement"),
         flag("--replicas", "<number>", "Give each stream so many replicas"),
         flag("--dry-run", "", "Only read the backup through; needs no server")},
-       ""},
+       "",
+       {"/mnt/backups/troupe", "/mnt/backups/troupe --run 3 --stream ORDERS"}},
       {"redrive",
        "<stream> [<pid>|<pid file>]",
        "Send the dead letters in a stream back to where they came from",
@@ -158,7 +168,8 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
              "With --origin: also forged, transformed or sourced ones. May drop a backlog"),
         flag("--count", "<number>", "At most so many"),
         flag("--dry-run", "", "Check and count them, and change nothing")},
-       ""},
+       "",
+       {"DEAD --account SHOP --dry-run"}},
   };
 }
 
@@ -177,19 +188,21 @@ subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
           {json, timeout, flag("--name", "<words>", "Only an actor with these words in its name"),
            flag("--hang", "", "Hold the lane's jobs instead, until --release or the server's stop"),
            flag("--release", "", "Let the lane work again")},
-          kinds};
+          kinds,
+          {"stream --name ORDERS"}};
 }
 
 subcommand access_subcommand(const flag_help& json) {
   return {"access",
           "-c <file> --user <name>|--token-file <file>",
-          "Show the account and rights of a user or token, or why its login fails",
+          "Show the rights of a user or token, or why its login fails",
           "It needs no running server. For a token it fetches the issuer's keys.\n"
           "Exit code: 0 rights shown, 1 the login fails or cannot be judged, 2 wrong use.\n",
           {json, flag("--config", "<file>", "The configuration file; also -c"),
            flag("--user", "<name>", "A user or public nkey of that file"),
            flag("--token-file", "<file>", "An issuer's token, a user JWT or a .creds file")},
-          ""};
+          "",
+          {"-c /etc/troupe/troupe.conf --user billing"}};
 }
 
 std::vector<subcommand> make_subcommands() {
@@ -226,7 +239,8 @@ std::string set_command_words(operator_command& out, const subcommand& command,
                               std::span<const std::string> words) {
   if (!command.verbs.empty()) {
     if (words.empty()) return out.help ? "" : "name a command: " + command.verbs;
-    if (!is_among_words(words[0], command.verbs)) return "unknown command " + go_quote(words[0]);
+    if (!is_among_words(words[0], command.verbs))
+      return "unknown command " + go_quote(words[0]) + suggest_verb(command, words[0]);
     out.verb = words[0];
     words = words.subspan(1);
   }
@@ -411,18 +425,6 @@ const flag_help* find_command_flag(std::string_view spelling) {
   return nullptr;
 }
 
-std::string subcommand::help() const {
-  constexpr size_t doc_column = 28;
-  std::string out =
-      "Usage: troupe " + name + " " + arguments + " [options]\n\n" + summary + ".\n\n";
-  for (const flag_help& flag : flags) {
-    std::string left = "    " + flag.spellings.front() + " " + flag.value;
-    left.resize(doc_column, ' ');
-    out += left + flag.doc + "\n";
-  }
-  return out + "\n" + description;
-}
-
 result<operator_command> parse_operator_command(std::span<const std::string> args) {
   const auto wrong = [](std::string why) { return troupe::error{errc::malformed, std::move(why)}; };
   const subcommand* const command = args.empty() ? nullptr : find_subcommand(args[0]);
@@ -448,7 +450,9 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
     if (name == "--h" || name == "--help") {
       out.help = true;
     } else if (std::ranges::none_of(command->flags, is_named)) {
-      return wrong("unknown flag " + go_quote(arg.substr(0, equals))); // a value may be secret
+      // Without its value, which may be secret.
+      return wrong("unknown flag " + go_quote(arg.substr(0, equals))
+                   + suggest_flag(*command, name));
     } else if (bool* const is_set = switch_of(out, name)) {
       if (equals != arg.npos) return wrong(name + " takes no value");
       *is_set = true;

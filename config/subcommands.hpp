@@ -18,9 +18,8 @@ namespace troupe::config {
 struct subcommand {
   std::string name, arguments, summary, description;
   std::vector<flag_help> flags;
-  std::string verbs; // that may follow the name, parted by blanks
-
-  std::string help() const;
+  std::string verbs;                 // that may follow the name, parted by blanks
+  std::vector<std::string> examples; // of the arguments
 };
 
 const std::vector<subcommand>& subcommands();

@@ -19,6 +19,7 @@
 #include "actors/main/migrate_command.hpp"
 #include "actors/main/send_signal.hpp"
 #include "actors/main/stream_commands.hpp"
+#include "config/command_help.hpp"
 #include "config/subcommands.hpp"
 #include "http/status/status_text.hpp"
 #include "http/status/stop_text.hpp"
@@ -280,7 +281,8 @@ int run_operator_command(std::span<const std::string> args) {
                command.error().context);
     return exit_wrong_use;
   }
-  if (command->help) return print_now(config::find_subcommand(args[0])->help()) ? 0 : exit_failed;
+  if (command->help)
+    return print_now(config::command_help(*config::find_subcommand(args[0]))) ? 0 : exit_failed;
   if (command->name == "access") {
     const auto text = explain_access(*command);
     if (!text) return command_failed(*command, text.error());

@@ -45,6 +45,11 @@ class Commands(StreamCase):
         for args in "--json", "--nope -sd store", "--nope word", "--json --nope word", "--json help backup":
             self.expect(0, "flag provided but not defined", *args.split())
 
+    def test_help_of_a_command(self) -> None:
+        for name in "backup", "store", "cluster":
+            self.expect(0, f"Usage: troupe {name} ", "help", name)
+            self.assertEqual([self.troupe("help", name), self.troupe("-h", name)], [self.troupe(name, "--help")] * 2)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -217,7 +217,8 @@ class Commands(StatusCase):
         script = pathlib.Path(server_binary()).parent / "config/manual/troupe.bash"
         if not script.exists():
             self.skipTest("the binary is not in its build folder")
-        for words, wanted in [("st", "status store"), ("store d", "dump"), ("top --sort ms", "msgs_to msgs_from"), ("reload --j", "--json")]:
+        for words, wanted in [("st", "status store"), ("store d", "dump"), ("top --sort ms", "msgs_to msgs_from"), ("reload --j", "--json"),
+                              ("help red", "redrive"), ("he", "help")]:
             line = f'. "$0"; COMP_WORDS=(troupe {words}); COMP_CWORD={len(words.split())}; _troupe; echo -n "${{COMPREPLY[*]}}"'
             self.assertEqual(subprocess.check_output(["bash", "-c", line, script], text=True), wanted)
 

@@ -1,0 +1,66 @@
+#include <ranges>
+
+#include "config/cli.hpp"
+#include "config/command_help.hpp"
+#include "config/manual_page.hpp"
+#include "config/subcommands.hpp"
+#include "test/catch.hpp"
+
+using namespace troupe::config;
+
+namespace {
+
+std::vector<std::string> pieces_of(std::string_view text, char separator = ' ') {
+  std::vector<std::string> out;
+  for (const auto piece : std::views::split(text, separator))
+    out.emplace_back(std::string_view(piece));
+  return out;
+}
+
+troupe::result<operator_command> typed_command(std::string_view line) {
+  return parse_operator_command(pieces_of(line));
+}
+
+/// Returns why the command refuses the line, or nothing.
+std::string wrong_use_of(std::string_view line) {
+  const auto parsed = typed_command(line);
+  return parsed ? "" : parsed.error().context;
+}
+
+} // namespace
+
+TEST_CASE("commands: each has examples that parse, and help that fits a terminal", "[config]") {
+  const std::string manual = command_manual();
+  const std::string synopsis = manual.substr(0, manual.find(".SH DESCRIPTION"));
+  const std::string_view commands = help_text().substr(0, help_text().find("Server Options:"));
+  for (const subcommand& command : subcommands()) {
+    INFO(command.name);
+    CHECK(commands.contains("\n    " + command.name + " "));
+    CHECK(synopsis.contains("troupe " + command.name));
+    const std::string help = command_help(command);
+    CHECK_FALSE(command.examples.empty());
+    for (const std::string& example : command.examples) {
+      const std::string line = command.name + " " + example;
+      CHECK(help.contains(line));
+      if (command.name != "store") CHECK(wrong_use_of(line).empty());
+    }
+    for (const std::string& line : pieces_of(help, '\n'))
+      CHECK(line.size() <= 80);
+  }
+}
+
+TEST_CASE("commands: a typo gets a suggestion, and a strange word none", "[config]") {
+  const auto answer = [](std::string_view line) {
+    const cli_result out = parse_command_line(pieces_of(line), {});
+    CHECK(out.exit_code == 1);
+    return out.diagnostics;
+  };
+  CHECK(answer("bakcup d").ends_with("\"bakcup\". Did you mean `troupe backup`?\n"));
+  CHECK(answer("--json stauts").ends_with("`troupe status`?\n"));
+  CHECK(answer("help migr").ends_with("`troupe migrate`?\n"));
+  CHECK(answer("upgrade").ends_with("`troupe cluster upgrade`?\n"));
+  CHECK(answer("consumer").ends_with("\"consumer\"\n"));
+  CHECK(wrong_use_of("cluster rescu S") == "unknown command \"rescu\". Did you mean `rescue`?");
+  CHECK(wrong_use_of("migrate --dryrun") == "unknown flag \"--dryrun\". Did you mean `--dry-run`?");
+  CHECK(wrong_use_of("reload --dryrun") == "unknown flag \"--dryrun\"");
+}
