@@ -18,7 +18,6 @@
 #include "actors/main/process_windows.hpp"
 #include "actors/main/send_signal.hpp"
 #include "actors/main/service_notify.hpp"
-#include "actors/main/store_command.hpp"
 #include "actors/main/subject_warnings.hpp"
 #include "actors/main/system_hooks.hpp"
 #include "actors/node/node.hpp"
@@ -220,9 +219,7 @@ int main(int argc, char** argv) {
   using namespace troupe;
   std::vector<std::string> args(argv + 1, argv + argc);
   hide_arguments(argc, argv);
-  if (const auto command = config::command_arguments(args))
-    return command->front() == "store" ? run_store_command(std::span{*command}.subspan(1))
-                                       : run_operator_command(*command);
+  if (const auto command = config::command_arguments(args)) return run_operator_command(*command);
   config::cli_result cli = config::parse_command_line(args, environment());
   if (!cli.output.empty()) std::fputs(cli.output.c_str(), stdout);
   if (!cli.diagnostics.empty()) std::fputs(cli.diagnostics.c_str(), stderr);

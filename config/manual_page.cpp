@@ -67,21 +67,7 @@ is a messaging server that speaks NATS. It takes the flags and configuration fil
 Flags win over the file, the file over defaults. A flag takes one dash or two, and its value after a blank or "=".
 )";
 
-constexpr std::string_view command_rest = R"(.SH STORE COMMANDS
-They work on the store_dir of a stopped server. With \fB\-c\fR \fIfile\fR they take the key of an encrypted store from
-its configuration file. They end with 1 after damage or an error, with 2 after wrong use.
-.TP
-.BI "troupe store check " dir
-Read every record and name what is damaged. Changes nothing.
-.TP
-.BI "troupe store dump " "dir \fR[\fPstream\fR]"
-Print streams, consumers and messages, a line of JSON for each. Changes nothing.
-.TP
-.BI "troupe store import " "\fR[\fB\-\-replace\fR] [\fB\-\-force\fR] \fIfrom \fR[\fIdir\fR]"
-Copy the streams and consumers of nats\-server, whose files stay as they are.
-A stream that the store has already is compared; with \fB\-\-replace\fR one that differs is put aside.
-After a crash of nats\-server it refuses if only a Raft log has a change; \fB\-\-force\fR goes on without that.
-.SH SIGNALS
+constexpr std::string_view command_rest = R"(.SH SIGNALS
 .TP
 .BR INT ", " TERM
 End, after clients were sent what they are owed.

@@ -100,13 +100,6 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        {json, timeout, flag("--account", "<name>", "The session's account (default: $G)")},
        "delete",
        {"delete valve-7 --account PLANT"}},
-      {"store",
-       "<command>",
-       "Check, dump or import the streams of a stopped server",
-       "",
-       {flag("--config", "<file>", "The configuration file, for the key of an encrypted store")},
-       "check dump import",
-       {"check /var/lib/troupe", "import /var/lib/nats /var/lib/troupe"}},
   };
 }
 
@@ -192,6 +185,27 @@ subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
           {"stream --name ORDERS"}};
 }
 
+subcommand store_subcommand(const flag_help& json) {
+  return {
+      "store",
+      "<command> <dir> [<stream>|<dir>]",
+      "Check, dump or import the streams of a stopped server",
+      "check <dir>: reads every record and names what is damaged.\n"
+      "dump <dir> [<stream>]: prints streams, consumers and messages, a line of JSON for each.\n"
+      "import <from> [<dir>]: copies the streams and consumers of nats-server, whose files stay "
+      "as they are. A stream that <dir> has already is compared. The default <dir> is <from>.\n"
+      "<dir> and <from> are the store_dir of a stopped server. Only import writes, and only to "
+      "<dir>/troupe.\n"
+      "Exit code: 0 done, 1 damage or an error, 2 wrong use.\n",
+      {json,
+       flag("--config", "<file>",
+            "The configuration file, for the key of an encrypted store; also -c"),
+       flag("--replace", "", "With import: put a stream of <dir> aside if nats-server's differs"),
+       flag("--force", "", "With import: go on without what a crashed nats-server would recover")},
+      "check dump import",
+      {"check /var/lib/troupe", "import /var/lib/nats /var/lib/troupe"}};
+}
+
 subcommand access_subcommand(const flag_help& json) {
   return {"access",
           "-c <file> --user <name>|--token-file <file>",
@@ -211,6 +225,7 @@ std::vector<subcommand> make_subcommands() {
   std::vector<subcommand> all = server_commands(json, timeout);
   std::ranges::move(stream_commands(json, timeout), std::back_inserter(all));
   std::ranges::move(data_commands(json, timeout), std::back_inserter(all));
+  all.push_back(store_subcommand(json));
   all.push_back(access_subcommand(json));
   all.push_back(fail_subcommand(json, timeout));
   return all;
@@ -234,6 +249,20 @@ std::string check_backup_options(const operator_command& out) {
   return {};
 }
 
+/// Takes the arguments behind the verb of `troupe store`. Returns what is wrong with them.
+std::string set_store_words(operator_command& out, std::span<const std::string> words) {
+  const bool imports = out.verb == "import";
+  if ((out.replace || out.force) && !imports) return "--replace and --force belong to import";
+  if (words.empty() || words[0].empty()) return "name the store_dir";
+  const size_t max_words = out.verb == "check" ? 1 : 2;
+  if (words.size() > max_words || words.back().empty())
+    return "unexpected argument " + go_quote(words.back());
+  out.directory = imports ? words.back() : words[0];
+  if (imports) out.import_from = words[0];
+  else if (words.size() > 1) out.stream = words[1];
+  return {};
+}
+
 /// The arguments that are no flags. Returns what is wrong with them.
 std::string set_command_words(operator_command& out, const subcommand& command,
                               std::span<const std::string> words) {
@@ -244,6 +273,7 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     out.verb = words[0];
     words = words.subspan(1);
   }
+  if (out.name == "store") return out.help ? "" : set_store_words(out, words);
   if (out.all && out.verb != "rescue") return "--all belongs to rescue";
   if ((out.hang || out.release) && out.verb != "lane") return "--hang and --release belong to lane";
   if (!out.may_stop && (out.wait.count() > 0 || !out.accepted.empty()))
@@ -290,6 +320,7 @@ bool* switch_of(operator_command& out, std::string_view flag) {
   if (flag == "--list") return &out.list;
   if (flag == "--verify") return &out.verify;
   if (flag == "--forget") return &out.forget;
+  if (flag == "--replace") return &out.replace;
   if (flag == "--all") return &out.all;
   if (flag == "--dry-run") return &out.dry_run;
   return flag == "--force" ? &out.force : nullptr;

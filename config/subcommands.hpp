@@ -41,15 +41,15 @@ inline constexpr std::string_view top_orders =
 /// The words of `status --accept`, as /stopz takes them.
 inline constexpr std::string_view stop_effect_words = "offline no_quorum lost";
 
-/// A call of reload, cluster, migrate, mqtt, status or top.
+/// A call of a command.
 struct operator_command {
   std::string name;
   std::string target; // a pid, a pid file or an address; empty: the default
   std::string verb, stream;
   std::string client_id, account, directory, subject, origin, actor;
-  std::string config_file, user, token_file;
+  std::string config_file, user, token_file, import_from;
   bool help = false, json = false, all = false, dry_run = false, force = false;
-  bool hang = false, release = false, actors = false, may_stop = false;
+  bool hang = false, release = false, actors = false, may_stop = false, replace = false;
   bool list = false, verify = false, forget = false; // of `backup`, instead of a run
   std::string accepted; // some of `stop_effect_words`, parted by commas
   std::string ca_file, key_file, sort = "pending";

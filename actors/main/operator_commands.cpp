@@ -18,6 +18,7 @@
 #include "actors/main/command_socket.hpp"
 #include "actors/main/migrate_command.hpp"
 #include "actors/main/send_signal.hpp"
+#include "actors/main/store_command.hpp"
 #include "actors/main/stream_commands.hpp"
 #include "config/command_help.hpp"
 #include "config/subcommands.hpp"
@@ -277,6 +278,8 @@ int run_top(const operator_command& command) {
 int run_operator_command(std::span<const std::string> args) {
   const auto command = config::parse_operator_command(args);
   if (!command) {
+    if (args[0] == "store")
+      fmt::print(stderr, "Usage: troupe store {}\n", config::find_subcommand(args[0])->arguments);
     fmt::print(stderr, "troupe {0}: {1}\nSee `troupe {0} --help`.\n", args[0],
                command.error().context);
     return exit_wrong_use;
@@ -288,6 +291,7 @@ int run_operator_command(std::span<const std::string> args) {
     if (!text) return command_failed(*command, text.error());
     return print_now(*text) ? 0 : exit_failed;
   }
+  if (command->name == "store") return run_store_command(*command);
   if (command->may_stop) return run_may_stop(*command);
   if (command->name == "status") return run_status(*command);
   if (command->name == "top") return run_top(*command);

@@ -6,10 +6,11 @@
 #include <cstdint>
 #include <cstdio>
 #include <string_view>
-#include <vector>
 
 #include "actors/jetstream/manager/node_storage.hpp"
+#include "actors/jetstream/operator/operator_runs.hpp"
 #include "actors/main/store_owner.hpp"
+#include "actors/main/stream_commands.hpp"
 #include "config/load.hpp"
 #include "protocol/client/escape.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -20,18 +21,6 @@
 
 namespace troupe {
 namespace {
-
-constexpr std::string_view store_usage = R"(Usage: troupe store <command> [-c <file>]
-
-    check <dir>              Read every record and name what is damaged
-    dump <dir> [<stream>]    Print streams, consumers and messages, a line of JSON for each
-    import <from> [<dir>]    Copy the streams and consumers of nats-server (default <dir>: <from>)
-
-    -c, --config <file>      The server's configuration file, for the key of an encrypted store
-    --replace                With import: put a stream of <dir> aside if nats-server's differs
-    --force                  With import: go on without what a crashed nats-server would recover
-
-<dir> and <from> are the store_dir of a stopped server. Only import writes, and only to <dir>/troupe.)";
 
 void print_store_line(std::FILE* to, std::string_view line) {
   std::fwrite(line.data(), 1, line.size(), to);
@@ -61,68 +50,59 @@ result<void> import_for_owner(const storage::tool_context& tool, storage::file_s
   return done;
 }
 
-/// `words`: the command and its one or two arguments.
-result<void> run_store_tool(storage::tool_context tool, const std::vector<std::string>& words,
-                            const std::string& config_file, storage::import_options options) {
+result<void> run_store_tool(storage::tool_context tool, const config::operator_command& command) {
   if (sodium_init() < 0) return error{errc::unavailable, "libsodium cannot be initialised"};
-  if (!config_file.empty()) {
-    const auto loaded = config::load_file(config_file, config::system_environment());
+  if (!command.config_file.empty()) {
+    const auto loaded = config::load_file(command.config_file, config::system_environment());
     if (!loaded.ok()) return error{errc::malformed, loaded.errors.front().to_string()};
     tool.keys = jetstream::store_keys_of(loaded.options.js);
   }
   storage::posix_file_system disk, source{storage::file_access::read_only};
-  const bool imports = words[0] == "import";
-  tool.files = imports ? &disk : &source;
-  tool.store_dir = imports ? words.back() : words[1];
-  if (imports) return import_for_owner(tool, source, words[1], options);
-  if (words[0] == "check") return storage::check_store(tool);
-  return storage::dump_store(tool, words.size() > 2 ? words[2] : "");
+  tool.files = command.verb == "import" ? &disk : &source;
+  tool.store_dir = command.directory;
+  if (command.verb == "check") return storage::check_store(tool);
+  if (command.verb == "dump") return storage::dump_store(tool, command.stream);
+  using storage::on_difference;
+  const auto policy = command.replace ? on_difference::replace : on_difference::report;
+  return import_for_owner(tool, source, command.import_from, {policy, command.force});
+}
+
+void print_store_event(const jetstream::run_line& line) {
+  print_store_line(stdout, printable_json(run_line_text(line, true)));
 }
 
 } // namespace
 
-int run_store_command(std::span<const std::string> args) {
-  std::vector<std::string> words;
-  std::string config_file;
-  bool is_valid = true, replaces = false, is_forced = false;
-  for (size_t i = 0; i < args.size(); ++i) {
-    if (args[i] == "-h" || args[i] == "--help") {
-      print_store_line(stdout, store_usage);
-      return 0;
-    }
-    if ((args[i] == "-c" || args[i] == "--config") && i + 1 < args.size()) config_file = args[++i];
-    else if (args[i] == "--replace") replaces = true;
-    else if (args[i] == "--force") is_forced = true;
-    else if (args[i].empty() || args[i][0] == '-') is_valid = false;
-    else words.push_back(args[i]);
-  }
-  if (!is_valid || words.size() < 2 || words.size() > 3
-      || ((replaces || is_forced) && words[0] != "import")
-      || !(words[0] == "dump" || words[0] == "import"
-           || (words[0] == "check" && words.size() == 2))) {
-    print_store_line(stderr, store_usage);
-    return 2;
-  }
-  int code = 0;
+int run_store_command(const config::operator_command& command) {
+  std::uint64_t failed = 0;
   storage::tool_context tool;
-  tool.print = [escape = words[0] == "dump" ? printable_json : escape_unprintable](
+  tool.print = [escape = command.verb == "dump" ? printable_json : escape_unprintable](
                    std::string_view line) { print_store_line(stdout, escape(line)); };
   const auto complain = [](std::string_view prefix, std::string_view line) {
     std::fflush(stdout);
     print_store_line(stderr, std::string{prefix} + escape_unprintable(line));
   };
-  tool.warn = [&](std::string_view line) { complain("troupe store: warning: ", line); };
-  tool.problem = [&](std::string_view line) {
-    complain("troupe store: ", line);
-    code = 1;
+  tool.warn = [&](std::string_view line) {
+    if (command.json) print_store_event({"warning", {}, {}, std::string(line)});
+    else complain("troupe store: warning: ", line);
   };
-  const auto policy = replaces ? storage::on_difference::replace : storage::on_difference::report;
-  if (const auto done = run_store_tool(tool, words, config_file, {policy, is_forced}); !done)
-    tool.problem(done.error().context);
-  if (words[0] == "check" && code == 0) tool.print("No damage found");
-  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
-    tool.problem("the output cannot be written");
-  return code;
+  tool.problem = [&](std::string_view line) {
+    ++failed;
+    if (command.json) print_store_event({"failed", {}, {}, std::string(line)});
+    else complain("troupe store: ", line);
+  };
+  if (command.json)
+    tool.on_event = [](const storage::tool_event& e) {
+      print_store_event({e.kind, e.account, e.stream, e.text, e.counts});
+    };
+  if (const auto done = run_store_tool(tool, command); !done) tool.problem(done.error().context);
+  const char* const success = command.verb == "check" ? "No damage found" : "Done";
+  if (command.json && command.verb != "dump")
+    print_store_event({"summary", {}, {}, failed == 0 ? success : "FAILED", {{"failed", failed}}});
+  else if (command.verb == "check" && failed == 0) tool.print(success);
+  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return failed == 0 ? 0 : 1;
+  complain("troupe store: ", "the output cannot be written");
+  return 1;
 }
 
 } // namespace troupe

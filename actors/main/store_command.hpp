@@ -1,13 +1,11 @@
-// `troupe store check | dump | import`.
+// `troupe store check`, `dump` and `import`; the work is in storage/tools.
 #pragma once
 
-#include <span>
-#include <string>
+#include "config/subcommands.hpp"
 
 namespace troupe {
 
-/// `args`: those behind "store". Returns the exit code: 1 after damage or an error, 2 for wrong
-/// use.
-int run_store_command(std::span<const std::string> args);
+/// Runs the command, prints its results and errors, and returns its exit code.
+int run_store_command(const config::operator_command& command);
 
 } // namespace troupe

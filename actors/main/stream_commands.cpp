@@ -18,31 +18,6 @@
 namespace troupe {
 namespace {
 
-std::string run_line_text(const jetstream::run_line& line, bool as_json) {
-  std::string out;
-  if (as_json) {
-    json_writer w{out};
-    w.begin_object();
-    w.member("event", line.event);
-    w.member_if("account", line.account);
-    w.member_if("stream", line.stream);
-    w.member("text", line.text);
-    for (const auto& [name, number] : line.numbers)
-      w.member(name, number);
-    for (const auto& [name, word] : line.words)
-      w.member(name, word);
-    w.end_object();
-    return out;
-  }
-  if (!line.account.empty()) {
-    out.append(line.event == "would_send" ? "would send" : line.event).append(" ");
-    out.append(line.account).append(line.stream.empty() ? "" : " > ").append(line.stream) += ": ";
-  } else if (line.event == "warning") {
-    out = "warning: ";
-  }
-  return http::printable(out + line.text);
-}
-
 result<bool> run_with(const config::operator_command& command,
                       const std::function<result<pid_t>()>& find_server,
                       const jetstream::run_output& out) {
@@ -93,6 +68,31 @@ result<std::vector<std::string>> accounts_with_streams(const node& server) {
 }
 
 } // namespace
+
+std::string run_line_text(const jetstream::run_line& line, bool as_json) {
+  std::string out;
+  if (as_json) {
+    json_writer w{out};
+    w.begin_object();
+    w.member("event", line.event);
+    w.member_if("account", line.account);
+    w.member_if("stream", line.stream);
+    w.member("text", line.text);
+    for (const auto& [name, number] : line.numbers)
+      w.member(name, number);
+    for (const auto& [name, word] : line.words)
+      w.member(name, word);
+    w.end_object();
+    return out;
+  }
+  if (!line.account.empty()) {
+    out.append(line.event == "would_send" ? "would send" : line.event).append(" ");
+    out.append(line.account).append(line.stream.empty() ? "" : " > ").append(line.stream) += ": ";
+  } else if (line.event == "warning") {
+    out = "warning: ";
+  }
+  return http::printable(out + line.text);
+}
 
 bool is_stream_command(std::string_view name) {
   return name == "backup" || name == "restore" || name == "redrive";

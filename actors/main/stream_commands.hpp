@@ -14,8 +14,14 @@
 namespace troupe {
 
 class node;
+namespace jetstream {
+struct run_line;
+} // namespace jetstream
 
 inline constexpr std::string_view operator_bus_command = "lend its accounts";
+
+/// Formats a result of a command as one line, without its line break.
+std::string run_line_text(const jetstream::run_line& line, bool as_json);
 
 bool is_stream_command(std::string_view name);
 /// The exit code, or why it could not begin or go on.

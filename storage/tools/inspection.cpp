@@ -76,14 +76,25 @@ result<void> inspect_streams(const tool_context& tool, std::string_view name,
 
 void print_totals(const tool_context& tool, const inspected_stream& stream) {
   const store_state state = stream.store->totals();
-  tool.print(stream.label() + std::to_string(state.messages) + " messages, "
-             + std::to_string(state.bytes) + " bytes, last sequence "
-             + std::to_string(value(state.last)) + ", " + std::to_string(stream.consumers.size())
-             + " consumers" + (stream.meta.key ? ", encrypted" : "")
-             + (stream.meta.group != 0 ? ", replicated" : ""));
+  const stream_meta& meta = stream.meta;
+  tool.report({"checked",
+               meta.account,
+               meta.name,
+               std::to_string(state.messages) + " messages, " + std::to_string(state.bytes)
+                   + " bytes, last sequence " + std::to_string(value(state.last)) + ", "
+                   + std::to_string(stream.consumers.size()) + " consumers"
+                   + (meta.key ? ", encrypted" : "") + (meta.group != 0 ? ", replicated" : ""),
+               {{"messages", state.messages},
+                {"bytes", state.bytes},
+                {"last_seq", value(state.last)},
+                {"consumers", stream.consumers.size()}}});
   if (const uint64_t cut = stream.store->recovery().cut_bytes; cut > 0)
-    tool.print(stream.label() + "the next start cuts off " + std::to_string(cut)
-               + " bytes of an interrupted write");
+    tool.report(
+        {"note",
+         meta.account,
+         meta.name,
+         "the next start cuts off " + std::to_string(cut) + " bytes of an interrupted write",
+         {{"cut_bytes", cut}}});
 }
 
 template <class F>

@@ -1,10 +1,12 @@
 // Checks and prints a store. Reads every record and changes nothing. Waits for the disk.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "protocol/result.hpp"
@@ -17,6 +19,16 @@
 
 namespace troupe::storage {
 
+/// The counts in an event's text, by their names in the output of `--json`.
+using tool_counts = std::vector<std::pair<std::string_view, uint64_t>>;
+
+/// A result of a tool for one stream.
+struct tool_event {
+  std::string_view kind; // "checked", "imported", "present", "added" or "note"
+  std::string account, stream, text;
+  tool_counts counts{};
+};
+
 /// The store that a tool works on, and where its lines go.
 struct tool_context {
   file_system* files = nullptr;
@@ -25,6 +37,13 @@ struct tool_context {
   std::function<void(std::string_view)> print;
   std::function<void(std::string_view)> problem; // the tool goes on, and fails in the end
   std::function<void(std::string_view)> warn;    // it does not fail
+  std::function<void(const tool_event&)> on_event{};
+
+  /// Passes the event to `on_event` if that is set, and else prints it.
+  void report(const tool_event& event) const {
+    if (on_event) on_event(event);
+    else print(event.account + " > " + event.stream + ": " + event.text);
+  }
 };
 
 struct inspected_stream {

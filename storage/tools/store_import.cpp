@@ -55,6 +55,14 @@ public:
   }
 
 private:
+  void report(std::string_view kind, std::string text, tool_counts counts = {}) const {
+    tool_.report({kind, folder_.account, folder_.name, std::move(text), std::move(counts)});
+  }
+
+  tool_counts totals() const {
+    return {{"messages", messages_.messages}, {"consumers", theirs_.consumers.size()}};
+  }
+
   result<void> import(const stream_meta* known) {
     auto setup = context_.recovery.read_setup(folder_);
     if (!setup) return setup.error();
@@ -76,11 +84,14 @@ private:
       return done;
     }
     if (is_one_of_several())
-      tool_.print(label_ + "a cluster serves it with " + std::to_string(theirs_.replicas)
-                  + " replicas once it has that many servers' copies; a server alone, with one");
-    else if (theirs_.replicas > 1) tool_.print(label_ + "has one replica from now on");
-    tool_.print(label_ + "imported " + std::to_string(messages_.messages) + " messages, "
-                + std::to_string(theirs_.consumers.size()) + " consumers");
+      report("note",
+             "a cluster serves it with " + std::to_string(theirs_.replicas)
+                 + " replicas once it has that many servers' copies; a server alone, with one");
+    else if (theirs_.replicas > 1) report("note", "has one replica from now on");
+    report("imported",
+           "imported " + std::to_string(messages_.messages) + " messages, "
+               + std::to_string(theirs_.consumers.size()) + " consumers",
+           totals());
     note_in_record(*meta);
     created_ = std::move(*meta);
     return {};
@@ -99,7 +110,8 @@ private:
     add_notes(*end);
     if (replaces) confirm(known);
     else if (context_.record.has(folder_, theirs_.mark, content_for(known)))
-      tool_.print(label_ + "left out, it was imported before and is unchanged in nats-server");
+      report("present", "left out, it was imported before and is unchanged in nats-server",
+             totals());
     else if (auto done = merge(known); !done) return done.error();
     if (auto done = extend_origin(context_.into.directory_of(known.id)); !done) return done.error();
     return true;
@@ -126,8 +138,10 @@ private:
       if (!found) return found.error();
       if (!found->missing_consumers.empty() || found->lacks_source_positions)
         return error{errc::io_failed, "the consumers that were added cannot be read back"};
-      if (missing > 0) tool_.print(label_ + "added " + std::to_string(missing) + " consumers");
-      if (adds_sources) tool_.print(label_ + "added the positions of its sources");
+      if (missing > 0)
+        report("added", "added " + std::to_string(missing) + " consumers",
+               {{"consumers", missing}});
+      if (adds_sources) report("added", "added the positions of its sources");
     }
     for (const std::string& difference : found->consumer_differences)
       tool_.problem((label_ + difference).append(context_.advice));
@@ -145,8 +159,10 @@ private:
   }
 
   void confirm(const stream_meta& known) {
-    tool_.print(label_ + "left out, the store has its " + std::to_string(messages_.messages)
-                + " messages and " + std::to_string(theirs_.consumers.size()) + " consumers");
+    report("present",
+           "left out, the store has its " + std::to_string(messages_.messages) + " messages and "
+               + std::to_string(theirs_.consumers.size()) + " consumers",
+           totals());
     note_in_record(known);
   }
 
@@ -158,8 +174,8 @@ private:
     if (!aside) return aside.error();
     if (auto done = move_stream_folder(*tool_.files, from, (*aside)->directory_of(known.id)); !done)
       return done;
-    tool_.print(label_ + "the store's stream of this name is now in " + folder
-                + ", a store_dir of its own");
+    report("note",
+           "the store's stream of this name is now in " + folder + ", a store_dir of its own");
     if (auto done = tool_.files->sync_directory((*aside)->path() + "/streams"); !done) return done;
     return tool_.files->sync_directory(context_.into.path() + "/streams");
   }

@@ -42,7 +42,7 @@ TEST_CASE("commands: each has examples that parse, and help that fits a terminal
     for (const std::string& example : command.examples) {
       const std::string line = command.name + " " + example;
       CHECK(help.contains(line));
-      if (command.name != "store") CHECK(wrong_use_of(line).empty());
+      CHECK(wrong_use_of(line).empty());
     }
     for (const std::string& line : pieces_of(help, '\n'))
       CHECK(line.size() <= 80);

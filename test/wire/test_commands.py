@@ -5,6 +5,7 @@ import pathlib
 import unittest
 
 from harness import run_binary, server_binary
+from harness.commands import command
 from harness.jetstream import Asker, StreamCase
 from harness.server import is_troupe
 
@@ -49,6 +50,20 @@ class Commands(StreamCase):
         for name in "backup", "store", "cluster":
             self.expect(0, f"Usage: troupe {name} ", "help", name)
             self.assertEqual([self.troupe("help", name), self.troupe("-h", name)], [self.troupe(name, "--help")] * 2)
+
+    def test_store_prints_json(self) -> None:
+        store = self.folder()
+        with self.start(store=store) as server:
+            a = Asker(self, server)
+            a.create("S")
+            for _ in range(3):
+                a.publish("S", "x")
+        checked, summary = command(None, "store", "check", store)
+        self.assertEqual([checked[name] for name in ("event", "stream", "messages", "last_seq", "consumers")], ["checked", "S", 3, 3, 0])
+        self.assertEqual((summary["event"], summary["failed"]), ("summary", 0))
+        failed, summary = command(None, "store", "check", str(self.here), code=1)
+        self.assertEqual((failed["event"], "name the store_dir" in failed["text"], summary["failed"]), ("failed", True, 1))
+        self.expect(2, "Did you mean `check`?", "store", "chek", store)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import pathlib
 import unittest
 from typing import Any
 
+from harness.commands import command
 from harness.jetstream import Asker, StreamCase, header
 from harness.peer import debian_go_server, go_server, recent_go_server
 from harness.server import Server, is_troupe, server_binary, wait_until
@@ -75,6 +76,12 @@ class Import(StreamCase):
 
     def test_recent_server(self) -> None:
         self.check_import(*self.written_by(recent_go_server(), compressed=True))
+
+    def test_json_has_the_counts(self) -> None:
+        store, _ = self.written_by(recent_go_server())
+        for event in "imported", "present":
+            lines = {one.get("stream"): one for one in command(None, "store", "import", store)}
+            self.assertEqual([lines["WORK"][name] for name in ("event", "messages", "consumers")], [event, 2, 1])
 
     def test_server_of_debian(self) -> None:
         self.check_import(*self.written_by(debian_go_server()))
