@@ -51,7 +51,9 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
        "[<address>]",
        "Show problems, rates and connections until interrupted",
        address + "<order> is one of: " + std::string(top_orders) + ".\n",
-       {json, timeout, ca, flag("--interval", "<seconds>", "Time between two screens (default: 2)"),
+       {json, timeout, ca,
+        flag("--interval", "<seconds>",
+             "Time between two screens, or a duration such as 500ms (default: 2)"),
         flag("--count", "<number>", "End after this many screens"),
         flag("--sort", "<order>", "Order of the connections (default: pending)"),
         flag("--limit", "<number>", "Rows to show (default: 20)"),
@@ -66,8 +68,9 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
       {"cluster",
        "<command> [<pid>|<pid file>]",
        "Bootstrap, rescue or upgrade a JetStream cluster",
-       "found: ends a server's wait for others. Use it on one server, and only if the missing ones "
-       "have no streams of a cluster: two clusters with streams never merge.\n"
+       "status: shows a server's problems and its peers, as `troupe status` does.\n"
+       "bootstrap, or found: ends a server's wait for others. Use it on one server, and only if "
+       "the missing ones have no streams of a cluster: two clusters with streams never merge.\n"
        "rescue <stream>|--all: a stream without a quorum goes on from its longest replica that is "
        "up. Messages that only the missing servers have are LOST. <stream> may be ACCOUNT/STREAM.\n"
        "upgrade: ends a rolling upgrade. It raises the protocol level and names what that enables; "
@@ -75,7 +78,7 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "raise-level: raises the level as far as all servers speak it, and prints it.\n"
        "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout, flag("--all", "", "Rescue all streams, and the meta group")},
-       "found rescue upgrade raise-level",
+       "status bootstrap found rescue upgrade raise-level",
        {"upgrade", "rescue SHOP/ORDERS"}},
       {"migrate",
        "[<pid>|<pid file>]",
@@ -221,7 +224,8 @@ subcommand access_subcommand(const flag_help& json) {
 
 std::vector<subcommand> make_subcommands() {
   const auto json = flag("--json", "", "Print each result or error as one line of JSON");
-  const auto timeout = flag("--timeout", "<seconds>", "Wait this long for an answer (default: 30)");
+  const auto timeout = flag("--timeout", "<seconds>",
+                            "Time to wait for an answer, or a duration such as 5m (default: 30)");
   std::vector<subcommand> all = server_commands(json, timeout);
   std::ranges::move(stream_commands(json, timeout), std::back_inserter(all));
   std::ranges::move(data_commands(json, timeout), std::back_inserter(all));
@@ -270,7 +274,7 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     if (words.empty()) return out.help ? "" : "name a command: " + command.verbs;
     if (!is_among_words(words[0], command.verbs))
       return "unknown command " + go_quote(words[0]) + suggest_verb(command, words[0]);
-    out.verb = words[0];
+    out.verb = words[0] == "bootstrap" ? "found" : words[0];
     words = words.subspan(1);
   }
   if (out.name == "store") return out.help ? "" : set_store_words(out, words);
@@ -335,12 +339,28 @@ int64_t* number_of(operator_command& out, std::string_view flag) {
   return flag == "--replicas" ? &out.replicas : nullptr;
 }
 
-/// Takes seconds as the other flags do, or a duration. Returns what the flag expects otherwise.
-std::string set_stop_wait(operator_command& out, const std::string& text) {
-  const auto span = parse_duration(!text.empty() && is_digit(text.back()) ? text + "s" : text);
-  if (!span || *span < std::chrono::milliseconds(1) || *span > std::chrono::hours(24))
+/// Reads a whole text as a number, or returns NaN, which is in no range.
+double read_flag_number(const std::string& text) {
+  double n = 0;
+  const char* const end = text.data() + text.size();
+  const auto got = std::from_chars(text.data(), end, n);
+  return got.ec == std::errc{} && got.ptr == end ? n : std::nan("");
+}
+
+/// Sets a time from seconds or from a duration. Returns what the flag expects otherwise.
+std::string set_command_time(operator_command& out, std::string_view flag,
+                             const std::string& text) {
+  const auto span = parse_duration(text);
+  const double seconds =
+      span ? std::chrono::duration<double>(*span).count() : read_flag_number(text);
+  const bool waits = flag == "--wait";
+  if (waits && !(seconds >= 0.001 && seconds <= 24 * 3600))
     return "a duration from 1ms to 24h, such as 90s or 5m";
-  out.wait = std::chrono::duration_cast<std::chrono::milliseconds>(*span);
+  if (!waits && !(seconds >= 0.01 && seconds <= 1e6))
+    return "seconds from 0.01 to 1000000, or a duration such as 500ms or 5m";
+  (waits                 ? out.wait
+   : flag == "--timeout" ? out.timeout
+                         : out.interval) = std::chrono::milliseconds(std::llround(seconds * 1000));
   return {};
 }
 
@@ -377,7 +397,6 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
     (flag == "--user" ? out.user : flag == "--config" ? out.config_file : out.token_file) = text;
     return text.empty() ? "a name" : "";
   }
-  if (flag == "--wait") return set_stop_wait(out, text);
   if (flag == "--accept") return add_accepted_effects(out, text);
   if (flag == "--subject") {
     out.subject = text;
@@ -387,17 +406,11 @@ std::string set_command_flag(operator_command& out, std::string_view flag,
     out.sort = text;
     return is_among_words(text, top_orders) ? "" : "one of " + std::string(top_orders);
   }
-  double n = 0;
-  const char* const end = text.data() + text.size();
-  const bool in_range = std::from_chars(text.data(), end, n).ptr == end && n >= 0.01 && n <= 1e6;
-  if (int64_t* const number = number_of(out, flag)) {
-    if (!in_range || n != std::floor(n)) return "a whole number from 1 to 1000000";
-    *number = static_cast<int64_t>(n);
-  } else {
-    if (!in_range) return "seconds from 0.01 to 1000000";
-    (flag == "--timeout" ? out.timeout : out.interval) =
-        std::chrono::milliseconds(std::llround(n * 1000));
-  }
+  int64_t* const number = number_of(out, flag);
+  if (number == nullptr) return set_command_time(out, flag, text);
+  const double n = read_flag_number(text);
+  if (n != std::floor(n) || n < 1 || n > 1e6) return "a whole number from 1 to 1000000";
+  *number = static_cast<int64_t>(n);
   return {};
 }
 
@@ -458,7 +471,7 @@ const flag_help* find_command_flag(std::string_view spelling) {
 
 result<operator_command> parse_operator_command(std::span<const std::string> args) {
   const auto wrong = [](std::string why) { return troupe::error{errc::malformed, std::move(why)}; };
-  const subcommand* const command = args.empty() ? nullptr : find_subcommand(args[0]);
+  const subcommand* command = args.empty() ? nullptr : find_subcommand(args[0]);
   if (command == nullptr) return wrong("no such command");
   operator_command out;
   out.name = args[0];
@@ -469,6 +482,11 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
     if (arg == "--") {
       words.insert(words.end(), args.begin() + static_cast<ptrdiff_t>(i) + 1, args.end());
       break;
+    }
+    if (out.name == "cluster" && words.empty() && arg == "status") {
+      out.name = arg;
+      command = find_subcommand(arg);
+      continue;
     }
     if (!arg.starts_with('-')) {
       words.push_back(arg);

@@ -273,10 +273,24 @@ int run_top(const operator_command& command) {
   return code;
 }
 
+/// Refuses `troupe backup list`, which would save all streams to a new directory of that name.
+result<operator_command> refuse_flag_as_directory(result<operator_command> command) {
+  if (!command || command->name != "backup") return command;
+  const std::string& word = command->directory;
+  std::error_code ignored;
+  if ((word != "list" && word != "verify" && word != "forget" && word != "help")
+      || std::filesystem::exists(word, ignored))
+    return command;
+  return error{
+      errc::malformed,
+      fmt::format("did you mean the flag --{0}? For a new directory of that name write ./{0}",
+                  word)};
+}
+
 } // namespace
 
 int run_operator_command(std::span<const std::string> args) {
-  const auto command = config::parse_operator_command(args);
+  const auto command = refuse_flag_as_directory(config::parse_operator_command(args));
   if (!command) {
     if (args[0] == "store")
       fmt::print(stderr, "Usage: troupe store {}\n", config::find_subcommand(args[0])->arguments);
@@ -285,7 +299,8 @@ int run_operator_command(std::span<const std::string> args) {
     return exit_wrong_use;
   }
   if (command->help)
-    return print_now(config::command_help(*config::find_subcommand(args[0]))) ? 0 : exit_failed;
+    return print_now(config::command_help(*config::find_subcommand(command->name))) ? 0
+                                                                                    : exit_failed;
   if (command->name == "access") {
     const auto text = explain_access(*command);
     if (!text) return command_failed(*command, text.error());

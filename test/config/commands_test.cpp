@@ -64,3 +64,24 @@ TEST_CASE("commands: a typo gets a suggestion, and a strange word none", "[confi
   CHECK(wrong_use_of("migrate --dryrun") == "unknown flag \"--dryrun\". Did you mean `--dry-run`?");
   CHECK(wrong_use_of("reload --dryrun") == "unknown flag \"--dryrun\"");
 }
+
+TEST_CASE("commands: a time is seconds or a duration", "[config]") {
+  CHECK(typed_command("reload --timeout 1.5")->timeout.count() == 1500);
+  CHECK(typed_command("reload --timeout 1m30s")->timeout.count() == 90'000);
+  CHECK(typed_command("top --interval=10ms")->interval.count() == 10);
+  CHECK(typed_command("status --may-stop --wait 2")->wait.count() == 2000);
+  for (const std::string wrong : {"0", "9ms", "-1s", "278h", "5x", "nan", "1e999", ""})
+    CHECK(wrong_use_of("reload --timeout=" + wrong).contains("takes seconds"));
+  for (const std::string wrong : {"5s", "0", "1.5", "inf", ""})
+    CHECK(wrong_use_of("top --count=" + wrong).contains("whole number"));
+}
+
+TEST_CASE("commands: cluster has bootstrap and status", "[config]") {
+  CHECK(typed_command("cluster bootstrap 7")->verb == "found");
+  const auto status = typed_command("cluster --json status 8222 --may-stop");
+  REQUIRE(status);
+  CHECK(status->name == "status");
+  CHECK(status->target == "8222");
+  CHECK((status->json && status->may_stop));
+  CHECK(typed_command("cluster rescue status")->stream == "status");
+}
