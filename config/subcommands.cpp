@@ -25,14 +25,12 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
       "For a login set TROUPE_MONITOR_LOGIN=user:password or TROUPE_MONITOR_TOKEN.\n";
   return {
       {"reload",
-       "[<pid>|<pid file>]",
+       "[<server>]",
        "Reload the configuration of a running server and print the result",
-       "Without an argument it asks the only server on this machine. Run it as root or as the "
-       "server's user.\n"
        "Exit code: 0 reloaded, 1 refused or no answer, 2 wrong use.\n",
        {json, timeout},
        "",
-       {"/run/troupe/troupe.pid"}},
+       {"127.0.0.1:8222", "/run/troupe/troupe.pid"}},
       {"status",
        "[<address>]",
        "Show the problems, figures, peers and links of a server",
@@ -66,7 +64,7 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
 std::vector<subcommand> data_commands(const flag_help& json, const flag_help& timeout) {
   return {
       {"cluster",
-       "<command> [<pid>|<pid file>]",
+       "<command> [<server>]",
        "Bootstrap, rescue or upgrade a JetStream cluster",
        "status: shows a server's problems and its peers, as `troupe status` does.\n"
        "bootstrap, or found: ends a server's wait for others. Use it on one server, and only if "
@@ -81,7 +79,7 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "status bootstrap found rescue upgrade raise-level",
        {"upgrade", "rescue SHOP/ORDERS"}},
       {"migrate",
-       "[<pid>|<pid file>]",
+       "[<server>]",
        "Move the streams of a running nats-server cluster to this one",
        "All servers of Troupe need `migrate: true` in their jetstream block, and routes to "
        "nats-server; all clients have to be at Troupe. Each stream pauses once. nats-server keeps "
@@ -94,7 +92,7 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "",
        {"--dry-run", "--account SHOP --stream ORDERS"}},
       {"mqtt",
-       "delete <client id> [<pid>|<pid file>]",
+       "delete <client id> [<server>]",
        "Delete a stored MQTT session and its messages",
        "A connected client is closed, and its will is published. /mqttz lists the sessions. Any "
        "server "
@@ -111,7 +109,7 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
   const auto stream = flag("--stream", "<name>", "Only the streams of this name");
   return {
       {"backup",
-       "<directory> [<pid>|<pid file>]",
+       "<directory> [<server>]",
        "Save all streams of a running server or its cluster",
        "The first run in a directory saves everything, and each later one what is new. Each run "
        "can be restored. A directory is encrypted from its first run on, or not at all.\n"
@@ -132,7 +130,7 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        "",
        {"/mnt/backups/troupe --keep 28", "/mnt/backups/troupe --list"}},
       {"restore",
-       "<directory> [<pid>|<pid file>]",
+       "<directory> [<server>]",
        "Restore the streams of a backup to a running server or its cluster",
        "The accounts have to exist. A stream that exists is only compared, so you can run it "
        "again. --account and --stream go by the names in the backup.\n"
@@ -153,7 +151,7 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        "",
        {"/mnt/backups/troupe", "/mnt/backups/troupe --run 3 --stream ORDERS"}},
       {"redrive",
-       "<stream> [<pid>|<pid file>]",
+       "<stream> [<server>]",
        "Send the dead letters in a stream back to where they came from",
        "Each job goes to the consumer where it died, and then its letter is deleted.\n"
        "Exit code: 0 all are sent back, 1 some are not, 2 wrong use.\n",
@@ -174,7 +172,7 @@ subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
   for (const actor_kind& kind : actor_kinds())
     kinds.append(kinds.empty() ? "" : " ").append(kind.word);
   return {"fail",
-          "<kind> [<pid>|<pid file>]",
+          "<kind> [<server>]",
           "Make an actor of a running server fail, to test its supervision",
           "The server has to run with --allow_actor_failures. Of several actors the first by name "
           "fails. Some kinds stop the server, and a memory stream with one replica loses its "
@@ -232,6 +230,12 @@ std::vector<subcommand> make_subcommands() {
   all.push_back(store_subcommand(json));
   all.push_back(access_subcommand(json));
   all.push_back(fail_subcommand(json, timeout));
+  for (subcommand& command : all)
+    if (command.arguments.contains("<server>"))
+      command.description.insert(
+          0,
+          "<server> is a host:port as for `troupe status`, a pid or a pid file (default: the only "
+          "server). Run the command on that server's machine, as root or as the server's user.\n");
   return all;
 }
 

@@ -17,7 +17,7 @@
 #include "actors/main/access_command.hpp"
 #include "actors/main/command_socket.hpp"
 #include "actors/main/migrate_command.hpp"
-#include "actors/main/send_signal.hpp"
+#include "actors/main/server_process.hpp"
 #include "actors/main/store_command.hpp"
 #include "actors/main/stream_commands.hpp"
 #include "config/command_help.hpp"
@@ -50,31 +50,6 @@ int command_failed(const operator_command& command, const error& why) {
     std::fprintf(stderr, "troupe %s: %s\n", command.name.c_str(), why.context.c_str());
   }
   return exit_failed;
-}
-
-result<pid_t> find_only_process() {
-  config::signal_request all;
-  all.is_prefix = true;
-  const auto servers = find_servers(all);
-  if (!servers)
-    return error{errc::not_found,
-                 "no server is running here. Run this on the server's machine or in its container"};
-  if (servers->size() == 1) return servers->front();
-  return error{errc::unavailable,
-               fmt::format("several servers are running (pids {}). Add the pid or pid file of one "
-                           "Troupe server to the command",
-                           fmt::join(*servers, ", "))};
-}
-
-result<pid_t> find_process(const std::string& target) {
-  if (target.empty()) return find_only_process();
-  const auto request = config::parse_signal("reload=" + target, config::system_environment());
-  if (!request) return request.error();
-  if (request->is_prefix || request->pid.empty())
-    return error{errc::malformed, target + " does not name one process"};
-  const auto servers = find_servers(*request);
-  if (!servers) return servers.error();
-  return servers->front();
 }
 
 int run_found(const operator_command& command, pid_t pid) {

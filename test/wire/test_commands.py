@@ -2,9 +2,12 @@
 
 import json
 import pathlib
+import shutil
+import socket
+import subprocess
 import unittest
 
-from harness import run_binary, server_binary
+from harness import Server, run_binary, server_binary
 from harness.commands import command
 from harness.jetstream import Asker, StreamCase
 from harness.server import is_troupe
@@ -22,6 +25,15 @@ class Commands(StreamCase):
     def expect(self, code: int, text: str, *args: object) -> None:
         got = self.troupe(*args)
         self.assertEqual((got[0], text in got[1]), (code, True), (args, got))
+
+    def isolated(self, script: str, *flags: str) -> str:
+        """Runs `script` beside a server that has a network to itself, and returns the output of both."""
+        alone = ["unshare", "--map-root-user", "--net", "--pid", "--fork", "--mount-proc"]
+        if not shutil.which("unshare") or subprocess.run([*alone, "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("needs namespaces")
+        start = 'exec 2>&1 3< <("$0" "$@" 2>&1); sed "/Server is ready/q" <&3; '
+        return subprocess.run([*alone, "bash", "-c", start + script, server_binary(), *flags], cwd=self.here,
+                              capture_output=True, text=True, timeout=60, check=False).stdout
 
     def test_flags_may_stand_before_the_command(self) -> None:
         server = self.start()
@@ -72,6 +84,22 @@ class Commands(StreamCase):
         self.assertEqual(list(self.here.iterdir()), [])
         self.expect(0, "Run 1", "backup", "./list", server.pid)
         self.expect(0, "Run 2", "backup", "list", server.pid, "--timeout", "1m")
+
+    def test_an_address_names_a_server_for_every_command(self) -> None:
+        for server in [self.enterContext(Server(config="", monitor=True)) for _ in range(2)]:
+            for address in f"127.0.0.1:{server.monitor_port}", f"http://localhost:{server.monitor_port}/":
+                self.expect(0, f"process {server.pid} ", "reload", address)
+                self.expect(0, ": ok", "cluster", "status", address)
+        self.expect(1, "nothing on this machine listens at 127.0.0.9:", "reload", f"127.0.0.9:{server.port}")
+        other = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        code, text = self.troupe("reload", f"http://ops:hunter2@127.0.0.1:{other.getsockname()[1]}")
+        self.assertEqual((code, "cannot find the server at" in text, "hunter2" in text), (1, True, False), text)
+        self.expect(1, "cannot read the pid file: open gone.pid: no such file", "reload", "gone.pid")
+
+    def test_a_server_on_all_addresses_is_not_that_of_another_machine(self) -> None:
+        said = self.isolated('"$0" reload 127.0.0.1:4222; "$0" reload 192.0.2.1:4222')
+        self.assertEqual(said.count("Reloaded the configuration"), 1, said)
+        self.assertIn("nothing on this machine listens at 192.0.2.1:4222", said)
 
 
 if __name__ == "__main__":
