@@ -33,7 +33,8 @@ void check_duration(load_context& ctx, std::string_view name, const value& v) {
 std::optional<int64_t> check_size(load_context& ctx, const std::string& name, const value& v) {
   const auto size = read_store_size(v);
   if (size) return *size;
-  ctx.error(v, name + " " + size.error().context);
+  const auto plain = ctx.own && !v.get<std::string>() ? ctx.own->wrong_type(v, "int64") : std::nullopt;
+  ctx.error(v, plain.value_or(name + " " + size.error().context));
   return std::nullopt;
 }
 
@@ -66,7 +67,7 @@ void concurrent_io(load_context& ctx, const std::string& key, const value& v) {
 void request_factor(load_context& ctx, const std::string& key, const value& v) {
   auto n = v.get<int64_t>();
   if (!n || *n < 1 || *n > 16)
-    ctx.error(v, "Expected a number for " + go_quote(key) + " between 1 and 16, got " + show(v));
+    ctx.error(v, "Expected a number for " + go_quote(key) + " between 1 and 16" + (v.get<array>() || v.get<map>() ? "" : ", got " + show(v)));
 }
 void sixteen_bits(load_context& ctx, const std::string&, const value& v) {
   constexpr int64_t most = 65535;

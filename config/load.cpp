@@ -90,14 +90,9 @@ const option_row* load_context::known(std::string_view block, const std::string&
 }
 
 void load_context::wrong_type(const value& at, const char* wanted) {
-  const std::string_view type = wanted;
-  const char* const advice = type == "int64"           ? "a whole number, without quotes"
-                             : type == "bool"          ? "true or false, without quotes"
-                             : type == "string"        ? "a text in quotes"
-                             : type.starts_with("map") ? "a block in { }"
-                                                       : "a list in [ ]";
+  if (auto plain = own ? own->wrong_type(at, wanted) : std::nullopt) return error(at, std::move(*plain));
   error(at, std::string("interface conversion: interface {} is ") + type_name(at) + ", not " + wanted
-              + "; write " + advice);
+              + "; write " + std::string(plain_type_advice(wanted)));
 }
 
 result<host_port> parse_listen(const value& v) {
@@ -425,7 +420,8 @@ void check_callout_accounts(load_context& ctx, const position& at) {
 load_result load(const value& root, server_options base, const parse_environment* env) {
   load_result out;
   out.options = std::move(base);
-  load_context ctx{out.options, out, false, {}, env};
+  own_options own(root);
+  load_context ctx{out.options, out, false, {}, env, &own};
   auto m = root.get<map>();
   if (!m || m->empty()) {
     auto file = root.at.file ? *root.at.file : std::string{};

@@ -3,6 +3,7 @@
 
 #include "config/load.hpp"
 #include "config/option_table.hpp"
+#include "config/own_options.hpp"
 #include "protocol/client/go_quote.hpp"
 
 #include <map>
@@ -16,6 +17,7 @@ struct load_context {
   std::map<std::string, std::string> user_ids; // names and public keys of the users read so far, with their accounts
   /// What the parse_environment of the file gives; null where there is none.
   const parse_environment* env = nullptr;
+  own_options* own = nullptr; // null where errors are dropped
 
   /// Names the variable that brought the value, if one did.
   void error(const value& at, std::string text);
@@ -28,7 +30,7 @@ struct load_context {
   /// The row of a key; null after an error with `text`, or the usual one without.
   const option_row* known(std::string_view block, const std::string& key, const value& at,
                           const std::string& text = {});
-  /// "expected int64, got string" in the NATS server's words.
+  /// "expected int64, got string" in the NATS server's words, or in plain ones for Troupe's options.
   void wrong_type(const value& at, const char* wanted);
 
   result<std::string> read_file(const std::string& path) const {
