@@ -110,6 +110,7 @@ public:
       log::info("Listening for client connections on {}", join_host_port(options().host, node_.client_port()));
       if (options().proxy_protocol) log::info("PROXY protocol enabled for client connections");
       log_tls(options());
+      log_open_access(options(), node_);
       windows_.start_background();
       finish_startup();
       windows_.write_ports_file(options());

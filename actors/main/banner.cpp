@@ -11,6 +11,7 @@
 #include "actors/session/node_context.hpp"
 #include "config/version.hpp"
 #include "http/endpoints/varz.hpp"
+#include "protocol/auth/loopback.hpp"
 
 namespace troupe {
 
@@ -64,6 +65,15 @@ void log_mqtt_listener(const config::server_options& o, int port) {
   log::info("Listening for MQTT clients on {}://{}:{}", o.mqtt.tls ? "tls" : "mqtt", o.mqtt.host, port);
   if (!o.jetstream && o.mqtt.js_domain.empty() && o.default_js_domain.empty() && o.cluster.port == 0)
     log::warn("Without JetStream, MQTT has clean sessions only and retains messages in memory: start with -js");
+}
+
+void log_open_access(const config::server_options& o, const node& n) {
+  const bool needs_login = n.context().policy()->settings.auth_required && !o.no_auth_user_is_ours;
+  const bool needs_certificate = o.tls && o.tls->verify && !o.allow_non_tls;
+  if (needs_login || needs_certificate || is_loopback_host(o.host)) return;
+  log::warn("Clients need no login: anybody who reaches port {} can publish and subscribe. Configure "
+            "users, or listen on 127.0.0.1 only",
+            n.client_port());
 }
 
 void log_banner(const config::cli_result& cli, const node& n) {

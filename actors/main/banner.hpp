@@ -14,4 +14,7 @@ void log_websocket_listener(const config::server_options& options, int port);
 /// The same for MQTT clients.
 void log_mqtt_listener(const config::server_options& options, int port);
 
+/// Warns if other machines can connect as clients although the configuration names no login.
+void log_open_access(const config::server_options& o, const node& n);
+
 } // namespace troupe

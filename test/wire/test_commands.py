@@ -101,6 +101,12 @@ class Commands(StreamCase):
         self.assertEqual(said.count("Reloaded the configuration"), 1, said)
         self.assertIn("nothing on this machine listens at 192.0.2.1:4222", said)
 
+    def test_an_open_port_without_logins_is_logged(self) -> None:
+        (self.here / "system.conf").write_text("accounts { $SYS { users: [{user: ops, password: p}] } }")
+        for flags, is_open in ("", True), ("-c system.conf", True), ("-a 127.0.0.1", False), ("--auth token", False):
+            said = self.isolated("", *flags.split())
+            self.assertEqual(("Server is ready" in said, "[WRN] Clients need no login" in said), (True, is_open), said)
+
 
 if __name__ == "__main__":
     unittest.main()
