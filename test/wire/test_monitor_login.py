@@ -340,6 +340,7 @@ class Audit(LoginCase):
             ask(s, "/varz", basic("ops", "s3cr3t-no"))
         s.write("server.conf", config(audit="missing/audit.log"))
         self.assertIn("audit log", command(s, "reload", code=1)[0]["error"])
+        s.wait_log("Failed to reload")  # or the next reload would take this line for its own
         audited(s, action="command", object="reload", identity=f"uid:{os.geteuid()}")
         audited(s, action="reload", result="refused")
         s.reload(config(audit="next.log"))
