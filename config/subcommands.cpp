@@ -33,13 +33,16 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
        {"127.0.0.1:8222", "/run/troupe/troupe.pid"}},
       {"status",
        "[<address>]",
-       "Show the problems, figures, peers and links of a server",
+       "Show the problems of a cluster, and a server's figures and links",
        address
-           + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem.\n"
+           + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem. It "
+             "is that of the one server, "
+             "or with --cluster that of all.\n"
              "With --may-stop: 0 yes, 3 not yet, 4 only with --accept. <effects> is a list such as "
              "offline,lost: offline for one replica in files, no_quorum for two replicas, lost for "
              "one replica in memory.\n",
        {json, timeout, ca,
+        flag("--cluster", "", "Exit with the verdict on all servers of the cluster"),
         flag("--may-stop", "", "Show instead whether a stop of the server would harm a stream"),
         flag("--wait", "<duration>", "With --may-stop: wait this long for a yes, such as 5m"),
         flag("--accept", "<effects>", "With --may-stop: allow these effects of every stop")},
@@ -286,6 +289,7 @@ std::string set_command_words(operator_command& out, const subcommand& command,
   if ((out.hang || out.release) && out.verb != "lane") return "--hang and --release belong to lane";
   if (!out.may_stop && (out.wait.count() > 0 || !out.accepted.empty()))
     return "--wait and --accept belong to --may-stop";
+  if (out.may_stop && out.cluster) return "--may-stop is about one server, not the cluster";
   if (out.hang && out.release) return "give either --hang or --release";
   if (out.verb == "rescue" && !out.all && !out.help) {
     if (words.empty() || words[0].empty() || words[0] == "*") return "name a stream, or give --all";
@@ -325,6 +329,7 @@ bool* switch_of(operator_command& out, std::string_view flag) {
   if (flag == "--release") return &out.release;
   if (flag == "--actors") return &out.actors;
   if (flag == "--may-stop") return &out.may_stop;
+  if (flag == "--cluster" && out.name == "status") return &out.cluster;
   if (flag == "--list") return &out.list;
   if (flag == "--verify") return &out.verify;
   if (flag == "--forget") return &out.forget;
@@ -489,6 +494,7 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
     }
     if (out.name == "cluster" && words.empty() && arg == "status") {
       out.name = arg;
+      out.cluster = true;
       command = find_subcommand(arg);
       continue;
     }

@@ -50,6 +50,7 @@ struct operator_command {
   std::string config_file, user, token_file, import_from;
   bool help = false, json = false, all = false, dry_run = false, force = false;
   bool hang = false, release = false, actors = false, may_stop = false, replace = false;
+  bool cluster = false; // `status` exits with the verdict on all servers
   bool list = false, verify = false, forget = false; // of `backup`, instead of a run
   std::string accepted; // some of `stop_effect_words`, parted by commas
   std::string ca_file, key_file, sort = "pending";

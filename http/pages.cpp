@@ -9,6 +9,7 @@
 #include "http/endpoints/stream_supervision.hpp"
 #include "http/endpoints/varz.hpp"
 #include "http/status/lane_status.hpp"
+#include "http/status/peer_status.hpp"
 #include "http/thread_states.hpp"
 #include "protocol/client/go_quote.hpp"
 
@@ -208,10 +209,8 @@ result<std::string> pages::statusz(const statusz_options& options) {
   statusz_view view{*node, *current, {}, measure(), streams ? *streams : nullptr, {}, now_()};
   for (const auto& reactor : *reactors)
     view.totals += reactor;
-  std::vector<std::string> peers;
-  for (const link_state& link : current->evidence.links)
-    if (options.peers && link.kind == "route" && link.connections > 0) peers.push_back(link.server_id);
-  if (!peers.empty()) view.peer_answers = source_.ask_peers(peers);
+  const std::vector<std::string> peers = routed_server_ids(current->evidence.links);
+  if ((options.peers || options.cluster) && !peers.empty()) view.peer_answers = source_.ask_peers(peers);
   view.busy = source_.busy();
   return render_statusz(options, view);
 }

@@ -24,6 +24,7 @@
 #include "http/monitor_source.hpp"
 #include "http/open_metrics.hpp"
 #include "http/process_usage.hpp"
+#include "http/status/client_reports.hpp"
 #include "http/status/leader_reports.hpp"
 #include "http/status/statusz.hpp"
 
@@ -45,6 +46,7 @@ public:
   result<std::string> varz();
   /// `options` as parse_connz or check_connz returned them; subsz alike.
   result<std::string> connz(const connz_options& options);
+  result<std::string> clientz(const clientz_options& o) { return clients_.clientz(o, now_()); }
   result<std::string> subsz(const subsz_options& options);
   result<std::string> accountz(const accountz_options& options);
   result<std::string> accstatz(const accstatz_options& options);
@@ -65,7 +67,10 @@ public:
   result<stopz_page> stopz(const stopz_options& options) { return leaders_.stopz(options); }
   result<std::string> led_groups() { return leaders_.serve_led_groups(); }
   /// To be called periodically.
-  void free_old_figures() { leaders_.forget_old(); }
+  void free_old_figures() {
+    leaders_.forget_old();
+    clients_.forget_old();
+  }
   result<std::string> actorz();
   result<std::string> statusz(const statusz_options& options);
   std::shared_ptr<const node_status> status() { return board_.current(now_()); }
@@ -89,6 +94,7 @@ private:
   clock now_;
   status_board board_{source_};
   leader_reports leaders_{source_, board_};
+  client_reports clients_{source_, board_};
   std::mutex sums_mutex_; // held during a scrape, so that the sums get their values in order
   rising_sums sums_;
   mutable std::mutex mutex_; // of what follows

@@ -8,6 +8,7 @@
 #include "protocol/text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -109,6 +110,9 @@ response metrics(pages& from, std::string_view accept) {
 }
 
 response connz(pages& from, const query& q) { return answer(from, q, parse_connz, &pages::connz); }
+response clientz(pages& from, const query& q) {
+  return answer(from, q, parse_clientz, &pages::clientz);
+}
 response subsz(pages& from, const query& q) { return answer(from, q, parse_subsz, &pages::subsz); }
 
 response ipqueuesz(pages& from, const query& q) {
@@ -183,9 +187,9 @@ struct route {
 
 bool waits_for_other_servers(const route& page, const query& params) {
   if (page.serve != statusz)
-    return page.serve == backlogz || page.serve == leaderz || page.serve == stopz;
+    return std::ranges::contains(std::array{backlogz, leaderz, stopz, clientz}, page.serve);
   const auto options = parse_statusz(params);
-  return options && options->peers;
+  return options && (options->peers || options->cluster);
 }
 
 /// In a hang, the pages that wait for the silent part must not hold up those that report it.
@@ -221,6 +225,7 @@ constexpr route routes[] = {
     {"/historyz", "/historyz", historyz},
     {"/backlogz", "/backlogz", backlogz},
     {"/leaderz", "/leaderz", leaderz},
+    {"/clientz", "/clientz", clientz},
     {"/stopz", nullptr, stopz},
     {"/consumerz", "/consumerz", consumerz},
     {"/metrics", "/metrics", nullptr}, // by the format that is wanted

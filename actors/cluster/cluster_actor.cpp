@@ -266,8 +266,10 @@ void cluster_actor::on_introduced(const route_introduced& route) {
 }
 
 void cluster_actor::on_info(const route_info& route) {
-  if (links_.find(route.link) != nullptr
-      && topology_.on_news(route.link, *route.info, home().now()))
+  const route_entry* const link = links_.find(route.link);
+  if (link != nullptr && route.info->lame_duck && route.info->server_id == link->server_id)
+    history_.leaves(route.link);
+  if (link != nullptr && topology_.on_news(route.link, *route.info, home().now()))
     links_.tell(route.link, repeat_interest{});
   arm();
 }

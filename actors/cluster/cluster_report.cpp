@@ -8,6 +8,7 @@ namespace {
 void add_history(observe::route_snapshot& to, const links::link_history::record* known) {
   if (known == nullptr) return;
   to.losses = known->losses;
+  to.planned_losses = known->planned_losses;
   to.last_error = known->last_error;
   to.address = known->address;
   if (to.remote_name.empty()) to.remote_name = known->server;
@@ -20,6 +21,7 @@ cluster_report report_cluster(const topology_core& topology, const links::link_h
   cluster_report report;
   observe::cluster_snapshot& out = report.cluster;
   out.name = topology.self().cluster;
+  out.leavers = history.leavers();
   for (const auto& [id, remote] : topology.peers().all())
     for (const auto& [slot, holder] : remote.slots) {
       const auto link = links.find(holder.route);

@@ -40,6 +40,16 @@ void link_history::admitted(link_id link, std::string_view server_name) {
   open_link& l = links_[link];
   l.admitted = true;
   name(l, server_name);
+  l.of->is_leaving = false;
+  l.of->losses_when_last_admitted = l.of->losses;
+}
+
+void link_history::leaves(link_id link) {
+  const auto it = links_.find(link);
+  if (it == links_.end() || std::exchange(it->second.of->is_leaving, true)) return;
+  // The word comes on one connection, and the end of the others may overtake it.
+  record& server = *it->second.of;
+  server.planned_losses += server.losses - server.losses_when_last_admitted;
 }
 
 void link_history::name(open_link& l, std::string_view server_name) {
@@ -63,6 +73,7 @@ void link_history::ended(link_id link, closed_reason why) {
     return;
   const open_link& was = node.mapped();
   was.of->losses += was.admitted ? 1 : 0;
+  was.of->planned_losses += was.admitted && was.of->is_leaving ? 1 : 0;
   was.of->last_error = was.complaint.empty() ? std::string(to_text(why)) : was.complaint;
 }
 
@@ -75,6 +86,13 @@ const link_history::record* link_history::of_address(std::string_view address) c
   const auto it =
       std::ranges::find_if(records_, [&](const auto& r) { return r->address == address; });
   return it == records_.end() ? nullptr : it->get();
+}
+
+std::vector<std::string> link_history::leavers() const {
+  std::vector<std::string> names;
+  for (const auto& one : records_)
+    if (one->is_leaving) names.push_back(one->server);
+  return names;
 }
 
 } // namespace troupe::links

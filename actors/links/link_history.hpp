@@ -24,6 +24,9 @@ public:
     std::string server;  // its name; empty: nobody has answered at the address yet
     std::string address; // where it was dialed; empty: it always dialed this server
     uint64_t losses = 0;
+    uint64_t planned_losses = 0; // of those, the ones by lame duck mode
+    uint64_t losses_when_last_admitted = 0;
+    bool is_leaving = false; // or has left; until its next connection
     std::string last_error;
   };
 
@@ -34,6 +37,8 @@ public:
   /// A server has told its name, though the connection may turn out to be needless.
   void answered(link_id link, std::string_view server_name);
   void admitted(link_id link, std::string_view server_name);
+  /// The server at the other end has entered lame duck mode.
+  void leaves(link_id link);
   /// The other end, or this one, says what is wrong; the connection's end follows.
   void complained(link_id link, std::string_view text);
   /// The connection is over, or it never came to be. Needless ones leave no trace.
@@ -42,6 +47,8 @@ public:
   /// nullptr: nothing is known.
   const record* of_link(link_id link) const;
   const record* of_address(std::string_view address) const;
+  /// The names of the servers that are in lame duck mode, or have left by it.
+  std::vector<std::string> leavers() const;
 
 private:
   struct open_link {

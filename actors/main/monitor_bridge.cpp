@@ -19,6 +19,8 @@ namespace troupe {
 namespace {
 
 constexpr std::chrono::milliseconds peer_status_wait{250}, peer_status_timeout{3000};
+/// While a slow server has yet to answer, its last answer stands in for so long.
+constexpr std::chrono::seconds peer_status_lifetime{15};
 
 observe::health_snapshot unhealthy(int code, const char* status, const char* type,
                                    const std::string& text, bool details) {
@@ -299,7 +301,9 @@ std::map<std::string, std::string> monitor_bridge::ask_peers(const std::vector<s
     ask_first({prefix + ".STATUSZ", prefix + ".STATSZ"}, {}, peer_status_timeout, then);
   };
   for (const auto& [id, got] : peers_.ask(questions, peer_status_wait, send))
-    if (got.outcome == http::request_outcome::answered && !got.body->empty()) out[id] = *got.body;
+    if (got.outcome == http::request_outcome::answered && !got.body->empty()
+        && got.age < peer_status_lifetime)
+      out[id] = *got.body;
   peers_.forget_old();
   return out;
 }

@@ -201,18 +201,36 @@ int run_may_stop(const operator_command& command) {
   }
 }
 
+result<http::status_report> fetch_status_report(const operator_command& command) {
+  const auto page = fetch_page(command, "/statusz?peers=1&links=1&cluster=1");
+  return page ? http::report_status(*page) : page.error();
+}
+
 int run_status(const operator_command& command) {
-  const auto page = fetch_page(command, "/statusz?peers=1&links=1");
-  if (!page) return command_failed(command, page.error());
-  const auto report = http::report_status(*page);
+  using enum http::cluster_verdict;
+  // The page hardly waits for a busy peer, whose late answer serves the next one.
+  constexpr int max_retries = 6;
+  constexpr std::chrono::milliseconds pause{500};
+  auto report = fetch_status_report(command);
+  for (int i = 0; i < max_retries && command.cluster && report && report->cluster == incomplete;
+       ++i) {
+    std::this_thread::sleep_for(pause);
+    report = fetch_status_report(command);
+  }
   if (!report) return command_failed(command, report.error());
+  if (command.cluster && report->cluster == unsupported)
+    return command_failed(command, {errc::not_found, "this server's release cannot judge its "
+                                                     "cluster; ask one that is upgraded"});
   print_now(command.json ? report->json + "\n" : report->text);
-  return report->critical ? exit_critical : 0;
+  if (!command.cluster) return report->critical ? exit_critical : 0;
+  if (report->cluster == incomplete) return exit_failed;
+  return report->cluster == critical ? exit_critical : 0;
 }
 
 result<http::top_sample> take_top_sample(const operator_command& command) {
   const std::chrono::duration<double> now = std::chrono::steady_clock::now().time_since_epoch();
-  auto status = fetch_page(command, command.actors ? "/statusz?busy=1" : "/statusz?peers=1");
+  auto status =
+      fetch_page(command, command.actors ? "/statusz?busy=1" : "/statusz?peers=1&cluster=1");
   if (!status) return status.error();
   if (command.actors)
     return http::top_sample{*status, "{}", now.count(), static_cast<size_t>(command.limit)};

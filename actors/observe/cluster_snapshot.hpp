@@ -37,6 +37,7 @@ struct route_snapshot {
   uint64_t subscriptions = 0;     // of the other server; only when the query asks
   std::vector<sub_snapshot> subs; // likewise
   uint64_t losses = 0;            // how often the connection to this server was lost
+  uint64_t planned_losses = 0;    // of those, the ones by its lame duck mode
   std::string last_error;
   std::optional<unsigned> reactor; // of its actor
   uint64_t mailbox_depth = 0;
@@ -74,6 +75,7 @@ struct cluster_snapshot {
   std::vector<route_snapshot> routes;  // by the other server's id
   std::vector<route_snapshot> missing; // configured, but without a connection
   std::vector<ended_link> ended{};     // the latest ones
+  std::vector<std::string> leavers{};  // servers that are in lame duck mode, or have left by it
 };
 
 } // namespace troupe::observe

@@ -14,6 +14,13 @@ namespace troupe::observe {
 
 /// The `replica_trouble` of a replica with damaged files.
 inline constexpr std::string_view hole_trouble = "replica is damaged and being repaired";
+/// That of a replica which copies from its leader what it lacks.
+inline constexpr std::string_view catch_up_trouble = "stream catching up";
+
+/// How far a replica has copied its leader's messages. Both are 0 without a transfer.
+struct transfer_position {
+  std::uint64_t next = 0, last = 0; // sequences
+};
 
 /// One member of a group. The group's `cluster_info` has its name and the other members.
 struct group_snapshot {
@@ -24,6 +31,8 @@ struct group_snapshot {
   std::uint64_t leaders_seen = 0; // terms with a leader, since the member's start
   std::optional<api_time> leader_since;
   bool is_voter = false, is_receiving = false, is_in_doubt = false;
+  transfer_position transfer;
+  std::uint64_t leader_committed = 0; // as last heard
 
   bool is_leader() const { return !leader.empty() && leader == self; }
 };

@@ -34,7 +34,7 @@ std::optional<connz_sort> connz_sort_named(std::string_view name) {
 /// Ascending by `key`, then by connection id; or all of that backwards.
 template <class Key>
 void order(connections& list, bool descending, Key key) {
-  std::sort(list.begin(), list.end(), [&](auto a, auto b) {
+  std::stable_sort(list.begin(), list.end(), [&](auto a, auto b) {
     if (descending) std::swap(a, b);
     if (auto ka = key(*a), kb = key(*b); ka != kb) return ka < kb;
     return a->cid < b->cid;
@@ -96,8 +96,14 @@ void write_tls(json_writer& w, const connection_snapshot& c, bool auth) {
 
 void write_connection(json_writer& w, const connection_snapshot& c, const connz_options& options,
                       wall_time now) {
-  auto end = c.stop.value_or(now);
   w.begin_object();
+  write_connection_members(w, c, options, now);
+  w.end_object();
+}
+
+void write_connection_members(json_writer& w, const connection_snapshot& c,
+                              const connz_options& options, wall_time now) {
+  auto end = c.stop.value_or(now);
   w.member("cid", c.cid);
   w.member_if("kind", c.kind);
   w.member_if("type", c.type);
@@ -140,7 +146,6 @@ void write_connection(json_writer& w, const connection_snapshot& c, const connz_
     w.member("key", c.proxy_key);
     w.end_object();
   }
-  w.end_object();
 }
 
 namespace {
@@ -174,9 +179,7 @@ connections choose(const connz_options& options, const observe::connections_snap
 
 result<connz_options> parse_connz(const query& params) {
   auto out = read_query<connz_options>(params);
-  if (!out) return out;
-  out->search = params.get("search");
-  return check_connz(std::move(*out));
+  return out ? check_connz(std::move(*out)) : out;
 }
 
 result<connz_options> check_connz(connz_options options) {
@@ -201,10 +204,16 @@ connections_request connz_request(const connz_options& options) {
   return {options.state, options.account, subs, options.cid};
 }
 
+connections listed_connections(const connz_options& options,
+                               const observe::connections_snapshot& all, wall_time now) {
+  connections chosen = choose(options, all);
+  sort_connections(chosen, connz_sort_named(options.sort).value_or(connz_sort::cid), now);
+  return chosen;
+}
+
 std::string render_connz(const connz_options& options, const observe::connections_snapshot& all,
                          const std::string& server_id, wall_time now) {
-  auto chosen = choose(options, all);
-  sort_connections(chosen, connz_sort_named(options.sort).value_or(connz_sort::cid), now);
+  const connections chosen = listed_connections(options, all, now);
   auto count = static_cast<int64_t>(chosen.size());
   auto first = std::min(options.offset, count);
   auto last = first + std::min(options.limit, count - first);

@@ -34,6 +34,7 @@ void write_node_sample(json_writer& w, const node_sample& now, const node_sample
   rate("out_msgs", &node_sample::out_msgs);
   rate("in_bytes", &node_sample::in_bytes);
   rate("out_bytes", &node_sample::out_bytes);
+  now.clients.rates_since(before.clients, now.at - before.at).write(w, "client_rates");
   w.end_object();
 }
 

@@ -79,6 +79,12 @@ void figure_history::add_backlogs(const observe::jetstream_snapshot& streams,
   }
 }
 
+client_traffic figure_history::latest_client_rates() const {
+  if (node_.size() < 2) return {};
+  const node_sample &now = node_.back(), &before = node_[node_.size() - 2];
+  return now.clients.rates_since(before.clients, now.at - before.at);
+}
+
 std::deque<backlog_sample> figure_history::backlog_of(const consumer_name& consumer) const {
   const auto known = consumers_.find(consumer);
   return known == consumers_.end() ? std::deque<backlog_sample>{} : known->second.samples;

@@ -12,6 +12,7 @@
 
 #include "actors/observe/jetstream_snapshot.hpp"
 #include "actors/observe/snapshots.hpp"
+#include "http/status/client_traffic.hpp"
 
 namespace troupe::http {
 
@@ -20,6 +21,7 @@ struct node_sample {
   std::uint64_t in_msgs = 0, out_msgs = 0, in_bytes = 0, out_bytes = 0; // since the start
   std::uint64_t connections = 0, subscriptions = 0, memory = 0, stored = 0;
   double cpu_percent = 0;
+  client_traffic clients{};
 };
 
 struct backlog_sample {
@@ -39,6 +41,7 @@ public:
   void add(const node_sample& sample, const observe::jetstream_snapshot* streams);
 
   const std::deque<node_sample>& node() const { return node_; }
+  client_traffic latest_client_rates() const;
   std::deque<backlog_sample> backlog_of(const consumer_name& consumer) const;
 
 private:

@@ -28,6 +28,7 @@ void add_link_connection(link_state& link, const Connection& c) {
 
 void merge_route(link_state& link, const observe::route_snapshot& route) {
   link.losses = std::max(link.losses, route.losses); // each connection knows those of all
+  link.planned_losses = std::max(link.planned_losses, route.planned_losses);
   if (!route.last_error.empty()) link.last_error = route.last_error;
   if (!route.address.empty()) link.address = route.address;
   if (route.rid == 0) return;

@@ -24,7 +24,8 @@ struct link_state {
   observe::nanoseconds rtt{0}; // the longest
   uint64_t losses = 0, pending_bytes = 0;
   uint64_t in_msgs = 0, out_msgs = 0, in_bytes = 0, out_bytes = 0, dropped_msgs = 0;
-  std::string ip{}; // of a connection
+  std::string ip{};            // of a connection
+  uint64_t planned_losses = 0; // those of `losses` that lame duck mode explains
 };
 
 /// Returns the links, those that are down first. `traffic` carries the counts of ended connections

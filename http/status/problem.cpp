@@ -56,7 +56,7 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "certificates match."},
     {"cluster_waiting", "critical", "",
      "Start the missing servers, or correct `routes`. If they will not come and have no streams, "
-     "run `troupe cluster found` on one server."},
+     "run `troupe cluster bootstrap` on one server."},
     {"no_meta_leader", "critical", "",
      "Bring the missing servers back, with their stores. Until then no stream can be created, "
      "changed, deleted or listed. If they are gone for good, see `troupe cluster rescue --help`."},

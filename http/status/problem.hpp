@@ -88,6 +88,9 @@ enum class problem_kind : uint8_t {
 };
 inline constexpr size_t problem_kind_count = static_cast<size_t>(problem_kind::log_lines_lost) + 1;
 
+/// Further problems of a kind are only counted.
+inline constexpr size_t problems_listed_of_kind = 10;
+
 struct problem_kind_info {
   std::string_view name;
   std::string_view severity; // "critical" or "warning"

@@ -37,6 +37,10 @@ std::string consumer_title(const std::string& name, const std::string& stream) {
   return "Consumer " + go_quote(name) + " of stream " + go_quote(stream);
 }
 
+std::string link_title(std::string_view kind, const std::string& peer) {
+  return fmt::format("The {} link to {}", kind, go_quote(peer));
+}
+
 /// nats-server's reasons speak of a client, also for a link.
 std::string link_error_text(const std::string& error) {
   if (error == "Client Closed") return "the other side closed the connection";
@@ -53,6 +57,12 @@ uint64_t progress_of(const consumer_info& c) {
   // `delivered` also passes messages of other subjects, and those that wait for their keys.
   const int64_t acked_at = c.ack_floor.last_active ? c.ack_floor.last_active->unix_ns() : 0;
   return c.ack_floor.stream_seq + static_cast<uint64_t>(acked_at);
+}
+
+/// An ordered consumer whose reader has gone. It holds no message back, and ends by itself.
+bool is_abandoned_reader(const consumer_info& c) {
+  return !c.config.is_durable() && c.config.ack == ack_policy::none && c.num_waiting == 0
+         && !c.push_bound && c.config.inactive_threshold.count() > 0;
 }
 
 nanoseconds stall_patience_of(const consumer_info& c) {
@@ -81,6 +91,8 @@ public:
       check_client(client);
     for (const auto& link : node_.links)
       check_link(link);
+    for (const std::string& server : node_.leavers)
+      excuse_closed_route(server);
     if (node_.jetstream) check_jetstream(*node_.jetstream);
     find_lane_problems(node_.process.lanes, node_.at, found_);
     find_store_problems(node_, found_);
@@ -313,17 +325,26 @@ private:
 
   void check_link(const link_state& link) {
     const size_t first = found_.size();
-    const std::string name = fmt::format("The {} link to {}", link.kind, go_quote(link.peer));
+    const std::string name = link_title(link.kind, link.peer);
     const std::string why = link.address + ": " + link_error_text(link.last_error);
     if (link.connections == 0)
-      add(kind::link_down, name + " is down", why).patience = link_patience;
-    if (link.losses > 0) add_counter(kind::link_lost, link.losses, name + " was interrupted", why);
+      add(kind::link_down, name + " is down", why).patience =
+          link.kind == "route" && node_.has_left(link.peer) ? planned_absence : link_patience;
+    if (link.losses > link.planned_losses)
+      add_counter(kind::link_lost, link.losses - link.planned_losses, name + " was interrupted",
+                  why);
     // A link that was never up goes by its address, and vanishes when the peer tells its name.
     if (link.connections > 0 || link.losses > 0)
       add(kind::link_closed, name + " has closed", link.address + " is no longer connected").when =
           finding::trigger::absence;
     attribute(first, &problem::link, link.peer);
     attribute(first, &problem::account, link.account);
+  }
+
+  /// Replaces the finding that would become a problem when the route is no longer listed.
+  void excuse_closed_route(const std::string& server) {
+    add(kind::link_closed, link_title("route", server) + " has closed", {}).patience =
+        nanoseconds::max();
   }
 
   void check_quota(std::string_view what, std::string_view owner, uint64_t used, int64_t max) {
@@ -473,6 +494,7 @@ private:
 
   void check_progress(const consumer_info& c, const std::string& name) {
     if (c.paused || (c.num_pending == 0 && c.num_ack_pending == 0)) return;
+    if (is_abandoned_reader(c)) return;
     const std::string why = fmt::format(
         "{} messages are undelivered, {} unacknowledged{}", c.num_pending, c.num_ack_pending,
         c.num_waiting == 0 && !c.push_bound ? "; no client asks for more" : "");

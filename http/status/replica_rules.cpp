@@ -43,8 +43,9 @@ std::string why_leaderless(const cluster_info& group) {
       has_majority ? "; a server that may have lost data needs all others to elect" : "");
 }
 
-void check_meta_group(const observe::meta_snapshot& meta, std::vector<finding>& found) {
+void check_meta_group(const survey& node, std::vector<finding>& found) {
   using enum problem_kind;
+  const observe::meta_snapshot& meta = *node.jetstream->meta;
   if (!meta.conflict.empty())
     add_cluster_finding(found, cluster_conflict, "Two JetStream clusters have met",
                         "both have streams; the servers of the other one are " + meta.conflict);
@@ -77,7 +78,7 @@ void check_meta_group(const observe::meta_snapshot& meta, std::vector<finding>& 
             + (is_sick ? " runs, but its disk does not answer" : " is out of reach"),
         "streams whose only replica is there are unavailable, and others have "
         "one replica fewer",
-        election_patience)
+        !is_sick && node.has_left(peer.name) ? planned_absence : election_patience)
         .link = peer.name;
   }
 }
@@ -96,6 +97,35 @@ void check_own_clock(const observe::meta_snapshot& meta, std::vector<finding>& f
                                     meta.clock_error.count() > 0 ? "ahead of" : "behind"));
 }
 
+/// Returns nullptr unless the replica runs, and has reported its group.
+const observe::stream_snapshot* find_replica(const observe::jetstream_account_snapshot& account,
+                                             const std::string& name) {
+  const auto name_of = [](const observe::stream_snapshot& one) -> const std::string& {
+    return one.info.config.name;
+  };
+  const auto at = std::ranges::lower_bound(account.streams, name, {}, name_of);
+  return at != account.streams.end() && name_of(*at) == name && at->info.cluster ? &*at : nullptr;
+}
+
+/// Counts the messages of a transfer, or else the entries of the log. Both count from the first
+/// that the replica has, since it skips what the leader has removed.
+catch_up_progress progress_of_replica(const observe::stream_snapshot& stream) {
+  const auto between = [](uint64_t from, uint64_t next, uint64_t last) -> catch_up_progress {
+    const uint64_t first = std::clamp<uint64_t>(from, 1, last);
+    return {1, std::clamp(next, first, last + 1) - first, last + 1 - first};
+  };
+  const observe::group_snapshot* const member = stream.member.get();
+  if (member != nullptr && member->transfer.last > 0)
+    return between(stream.info.state.first_seq, member->transfer.next, member->transfer.last);
+  if (member != nullptr && !member->is_receiving && member->leader_committed > member->applied)
+    return between(member->first_index, member->applied + 1, member->leader_committed);
+  return {.streams = 1};
+}
+
+std::string progress_text(const catch_up_progress& p) {
+  return p.total == 0 ? "" : fmt::format(", {}% copied", p.percent());
+}
+
 void check_replica(const observe::jetstream_account_snapshot& account,
                    const observe::stream_status& s, bool is_unfit, std::vector<finding>& found) {
   const auto add = [&](problem_kind kind, const char* title, std::string reason,
@@ -110,12 +140,8 @@ void check_replica(const observe::jetstream_account_snapshot& account,
   if (has_hole)
     add(problem_kind::replica_damaged, " is damaged on this server",
         "its files have lost messages, which it fetches from the other replicas", {});
-  const auto name_of = [](const observe::stream_snapshot& one) -> const std::string& {
-    return one.info.config.name;
-  };
-  const auto stream = std::ranges::lower_bound(account.streams, s.name, {}, name_of);
-  if (stream == account.streams.end() || name_of(*stream) != s.name || !stream->info.cluster)
-    return;
+  const observe::stream_snapshot* const stream = find_replica(account, s.name);
+  if (stream == nullptr) return;
   const cluster_info& group = *stream->info.cluster;
   // An unfit server hears no leader. Another member reports whether there is none.
   if (is_unfit && std::ranges::count(group.replicas, false, &replica_info::offline) > 1) return;
@@ -123,7 +149,9 @@ void check_replica(const observe::jetstream_account_snapshot& account,
     add(problem_kind::no_stream_leader, " has no leader", why_leaderless(group), election_patience);
   else if (!has_hole && !s.is_in_transit)
     add(problem_kind::replica_behind, " is not current on this server",
-        s.replica_trouble + "; its leader is " + go_quote(group.leader), catch_up_patience);
+        s.replica_trouble + progress_text(progress_of_replica(*stream)) + "; its leader is "
+            + go_quote(group.leader),
+        catch_up_patience);
 }
 
 /// Only the leader reports it. A change under way has a status of its own.
@@ -177,12 +205,26 @@ void add_overlap(const observe::stream_overlap& pair, std::vector<finding>& foun
 
 } // namespace
 
+catch_up_progress measure_catch_up(const observe::jetstream_snapshot& all) {
+  catch_up_progress sum;
+  for (const observe::jetstream_account_snapshot& account : all.accounts)
+    for (const observe::stream_status& status : account.statuses) {
+      if (status.replica_trouble.empty()) continue;
+      const observe::stream_snapshot* const stream = find_replica(account, status.name);
+      if (stream == nullptr) continue;
+      const catch_up_progress one = progress_of_replica(*stream);
+      if (one.total == 0 && status.replica_trouble != observe::catch_up_trouble) continue;
+      sum = {sum.streams + 1, sum.copied + one.copied, sum.total + one.total};
+    }
+  return sum;
+}
+
 void find_replica_problems(const survey& node, std::vector<finding>& found) {
   if (node.is_removed)
     add_cluster_finding(found, problem_kind::server_removed, "JetStream is disabled on this server",
                         "the server was removed from its JetStream cluster");
   if (!node.jetstream || !node.jetstream->is_clustered()) return;
-  check_meta_group(*node.jetstream->meta, found);
+  check_meta_group(node, found);
   check_own_clock(*node.jetstream->meta, found);
   for (const observe::jetstream_account_snapshot& account : node.jetstream->accounts) {
     for (const observe::stream_status& stream : account.statuses)

@@ -10,4 +10,6 @@ namespace troupe::http {
 
 void find_replica_problems(const survey& node, std::vector<finding>& found);
 
+catch_up_progress measure_catch_up(const observe::jetstream_snapshot& all);
+
 } // namespace troupe::http

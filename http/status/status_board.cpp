@@ -1,10 +1,12 @@
 #include "http/status/status_board.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
 #include "http/status/problem_rules.hpp"
+#include "http/status/replica_rules.hpp"
 
 namespace troupe::http {
 namespace {
@@ -17,6 +19,19 @@ std::set<uint64_t> publishers_to_name(const std::vector<observe::connection_snap
     for (size_t i = 0; i < std::min(reader.held_cids.size(), most_named_publishers); ++i)
       if (cids.size() < most) cids.insert(reader.held_cids[i]);
   return cids;
+}
+
+std::vector<std::string> missed_leavers(const survey& s) {
+  const auto is_missed = [&](const std::string& name) {
+    const auto is_down = [&](const link_state& l) { return l.peer == name && l.connections == 0; };
+    const auto is_offline = [&](const replica_info& r) { return r.name == name && r.offline; };
+    return std::ranges::any_of(s.links, is_down)
+           || (s.jetstream && s.jetstream->is_clustered()
+               && std::ranges::any_of(s.jetstream->meta->group.replicas, is_offline));
+  };
+  std::vector<std::string> out;
+  std::ranges::copy_if(s.leavers, std::back_inserter(out), is_missed);
+  return out;
 }
 
 /// Returns whether no viewer may get this survey any more. The periodic survey replaces a failed
@@ -55,6 +70,7 @@ survey status_board::take_survey(observe::wall_time now) {
   const auto gateways = ask([&] { return source_.gateways(routed_interest::nothing); });
   s.cluster_name = s.failure.empty() || !latest_ ? cluster.name : latest_->evidence.cluster_name;
   s.links = link_states(cluster, leafs, gateways, link_traffic_);
+  s.leavers = cluster.leavers;
   if (s.failure.empty()) link_traffic_.end_round();
   s.jetstream_peers = source_.jetstream_peers();
   s.second_jetstreams = source_.second_jetstreams();
@@ -72,6 +88,8 @@ survey status_board::take_survey(observe::wall_time now) {
         if (stream.is_follower())
           s.consumers += static_cast<uint64_t>(stream.info.state.consumer_count);
     }
+  s.away = missed_leavers(s);
+  if (s.jetstream) s.catch_up = measure_catch_up(*s.jetstream);
   return s;
 }
 
@@ -84,6 +102,7 @@ void status_board::take_sample(const survey& taken) {
     all += one;
   const process_usage usage = usage_.measure();
   node_sample sample{taken.at, all.in_msgs, all.out_msgs, all.in_bytes, all.out_bytes};
+  sample.clients = client_traffic::of(all);
   sample.connections = static_cast<uint64_t>(all.connections);
   sample.subscriptions = static_cast<uint64_t>(all.subscriptions);
   sample.memory = static_cast<uint64_t>(usage.memory_bytes);
@@ -135,6 +154,7 @@ std::shared_ptr<const node_status> status_board::current(observe::wall_time now)
       history_.update(find_problems(next->evidence), next->evidence.failure.empty(), now);
   next->resolved = history_.resolved();
   if (figures_.is_due(now)) take_sample(next->evidence);
+  next->client_rates = figures_.latest_client_rates();
   // Both are large, and only the rules read them.
   next->evidence.jetstream = nullptr;
   next->evidence.actors = {};

@@ -25,6 +25,7 @@ struct node_status {
   survey evidence;
   std::vector<problem> problems;
   std::deque<problem> resolved;
+  client_traffic client_rates; // between the last two samples of the history
 };
 
 class status_board {

@@ -81,6 +81,46 @@ std::string headline_text(json_value s) {
                      printable_at(s, "/uptime"));
 }
 
+/// The member `cluster_status`, if the server has peers.
+json_value cluster_of(json_value s) {
+  return s.at("/cluster_status/servers").amount() > 1 ? s["cluster_status"] : json_value();
+}
+
+std::string joined_texts(json_value list) {
+  std::string out;
+  for (const json_value one : list.items())
+    out += (out.empty() ? "" : ", ") + printable(one.text());
+  return out;
+}
+
+std::string verdict_text(json_value s) {
+  const json_value cluster = cluster_of(s);
+  std::string out;
+  if (cluster.exists()) {
+    const double problems =
+        static_cast<double>(cluster["problems"].items().size()) + cluster["unlisted"].amount();
+    out = fmt::format("Cluster {}: {}, {} on {}", printable_at(s, "/cluster"),
+                      printable_at(cluster, "/status"),
+                      format_count(static_cast<uint64_t>(problems), "problem"),
+                      count_at(cluster, "/servers", "server"));
+    if (cluster["unheard"].exists()) out += "; no answer from " + joined_texts(cluster["unheard"]);
+    out += '\n';
+  }
+  for (const json_value work : cluster["under_way"].items())
+    out += printable_at(work, "/text") + '\n';
+  return out;
+}
+
+std::string cluster_figures_text(json_value cluster) {
+  if (!cluster.exists()) return {};
+  const json_value rates = cluster["client_rates"];
+  return fmt::format("Cluster    {}, {}; each second clients send {}, {} and get {}, {}\n",
+                     count_at(cluster, "/connections", "connection"),
+                     count_at(cluster, "/subscriptions", "subscription"),
+                     count_at(rates, "/in_msgs", "message"), bytes_at(rates, "/in_bytes"),
+                     count_at(rates, "/out_msgs", "message"), bytes_at(rates, "/out_bytes"));
+}
+
 std::string level_text(json_value js) {
   if (js.at("/releases/level").amount() == 0) return {};
   const std::string level = fmt::format("Protocol   level {}", whole_at(js, "/releases/level"));
@@ -121,7 +161,8 @@ std::string figures_text(json_value s) {
   return out + backup_status_text(s) + migration_status_text(s["migration"])
          + fmt::format("Traffic    in {}, {}; out {}, {}\n", count_at(s, "/in_msgs", "message"),
                        bytes_at(s, "/in_bytes"), count_at(s, "/out_msgs", "message"),
-                       bytes_at(s, "/out_bytes"));
+                       bytes_at(s, "/out_bytes"))
+         + cluster_figures_text(cluster_of(s));
 }
 
 /// "login_failed: 2, link_down: 1", and their sum.
@@ -136,25 +177,48 @@ std::pair<std::string, double> counted_problems(json_value s) {
   return {text, total};
 }
 
+std::string problem_details_text(json_value p, bool names_servers) {
+  std::string out;
+  const auto add = [&](std::string_view label, const std::string& text) {
+    if (!text.empty()) out += fmt::format("  {:8} {}\n", label, text);
+  };
+  if (names_servers) add("seen by", joined_texts(p["servers"]));
+  const std::string events =
+      p["count"].amount() > 0
+          ? fmt::format(", {}: {}", printable_at(p, "/counts"), whole_at(p, "/count"))
+          : "";
+  if (p["since"].exists())
+    add("since",
+        fmt::format("{} ({} ago){}", printable_at(p, "/since"), printable_at(p, "/age"), events));
+  add("account", printable_at(p, "/account"));
+  if (p["cid"].amount() > 0)
+    add("cid", whole_at(p, "/cid") + (names_servers ? " on " + printable_at(p, "/server") : ""));
+  add("why", printable_at(p, "/reason"));
+  for (const json_value effect : p["also"].items())
+    add("also", printable_at(effect, "/title"));
+  if (p["also_unlisted"].amount() > 0) add("also", whole_at(p, "/also_unlisted") + " more");
+  add("do", printable_at(p, "/advice"));
+  return out;
+}
+
+/// Lists those of the cluster, unless the server's release knows only its own.
 std::string problems_text(json_value s, bool brief) {
   constexpr size_t brief_max = 5;
-  auto listed = s.at("/problems").items();
+  const json_value cluster = s["cluster_status"];
+  auto listed = (cluster.exists() ? cluster : s)["problems"].items();
+  const double total = cluster.exists()
+                           ? static_cast<double>(listed.size()) + cluster["unlisted"].amount()
+                           : counted_problems(s).second;
   if (brief && listed.size() > brief_max) listed.resize(brief_max);
+  const bool names_servers = cluster_of(s).exists();
   std::string out;
   for (const json_value p : listed) {
     if (!brief || out.empty()) out += '\n';
-    out += fmt::format("{:10} {}\n", printable_at(p, "/severity"), printable_at(p, "/title"));
-    if (brief) continue;
-    out +=
-        fmt::format("  since    {} ({} ago)", printable_at(p, "/since"), printable_at(p, "/age"));
-    if (p.at("/count").amount() > 0)
-      out += fmt::format(", {}: {}", printable_at(p, "/counts"), whole_at(p, "/count"));
-    if (!p.at("/account").text().empty()) out += "\n  account  " + printable_at(p, "/account");
-    if (p.at("/cid").amount() > 0) out += "\n  cid      " + whole_at(p, "/cid");
-    out += fmt::format("\n  why      {}\n  do       {}\n", printable_at(p, "/reason"),
-                       printable_at(p, "/advice"));
+    out += fmt::format("{:10} {}{}\n", printable_at(p, "/severity"), printable_at(p, "/title"),
+                       brief && names_servers ? " (" + joined_texts(p["servers"]) + ")" : "");
+    if (!brief) out += problem_details_text(p, names_servers);
   }
-  const double more = counted_problems(s).second - static_cast<double>(listed.size());
+  const double more = total - static_cast<double>(listed.size());
   return more > 0 ? out + fmt::format("and {:.0f} more\n", more) : out;
 }
 
@@ -239,9 +303,16 @@ result<status_report> report_status(std::string_view statusz) {
   json_reader reader;
   const auto s = json_value::read(reader, statusz);
   if (!s["problems"].is_array()) return no_status_page();
-  return status_report{headline_text(s) + problems_text(s, false) + figures_text(s) + peers_text(s)
-                           + links_text(s),
-                       s.json(), s.at("/status").text() == "critical"};
+  status_report out;
+  out.text = headline_text(s) + verdict_text(s) + problems_text(s, false) + figures_text(s)
+             + peers_text(s) + links_text(s);
+  out.json = s.json();
+  out.critical = s["status"].text() == "critical";
+  const json_value cluster = s["cluster_status"];
+  if (cluster["status"].text() == "critical") out.cluster = cluster_verdict::critical;
+  else if (cluster["unheard"].exists()) out.cluster = cluster_verdict::incomplete;
+  else if (cluster.exists()) out.cluster = cluster_verdict::not_critical;
+  return out;
 }
 
 result<status_report> report_top(const top_sample& before, const top_sample& now) {
@@ -256,10 +327,14 @@ result<status_report> report_top(const top_sample& before, const top_sample& now
   const auto rate = [&](const std::string& name) { return rate_at(old, s, "/" + name, seconds); };
   status_report out;
   out.critical = s.at("/status").text() == "critical";
-  out.text = headline_text(s) + problems_text(s, true) + figures_text(s)
+  // An older release does not tell its clients' traffic from that of its links.
+  const auto shown = [&](const std::string& name) {
+    return rate(s["client_traffic"].exists() ? "client_traffic/" + name : name);
+  };
+  out.text = headline_text(s) + verdict_text(s) + problems_text(s, true) + figures_text(s)
              + fmt::format("Per second in {:.0f} messages, {}; out {:.0f} messages, {}\n",
-                           rate("in_msgs"), format_bytes(rate("in_bytes")), rate("out_msgs"),
-                           format_bytes(rate("out_bytes")))
+                           shown("in_msgs"), format_bytes(shown("in_bytes")), shown("out_msgs"),
+                           format_bytes(shown("out_bytes")))
              + (now.actors > 0 ? busy_text(s, now.actors)
                                : peers_text(s) + connections_text(old_clients, clients, seconds));
   json_writer w(out.json);

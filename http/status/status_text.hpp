@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -11,10 +12,18 @@
 
 namespace troupe::http {
 
+enum class cluster_verdict : std::uint8_t {
+  unsupported, // by the server's release
+  incomplete,  // a server has not answered, and the others have no critical problem
+  not_critical,
+  critical,
+};
+
 struct status_report {
   std::string text;
-  std::string json; // one line
-  bool critical = false;
+  std::string json;      // one line
+  bool critical = false; // the server itself
+  cluster_verdict cluster = cluster_verdict::unsupported;
 };
 
 /// `malformed`: the page is no /statusz.

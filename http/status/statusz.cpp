@@ -9,6 +9,7 @@
 #include "http/page_query.hpp"
 #include "http/render.hpp"
 #include "http/status/backup_status.hpp"
+#include "http/status/cluster_status.hpp"
 #include "http/status/dashboard_address.hpp"
 #include "http/status/migration_status.hpp"
 #include "protocol/json/value.hpp"
@@ -110,11 +111,22 @@ void write_status_meta(json_writer& w, const observe::meta_snapshot& meta) {
   w.end_object();
 }
 
+void write_catch_up(json_writer& w, const catch_up_progress& progress) {
+  w.key("catch_up");
+  w.begin_object();
+  w.member("streams", progress.streams);
+  w.member("copied", progress.copied);
+  w.member("total", progress.total);
+  w.end_object();
+}
+
 void write_status_figures(json_writer& w, const statusz_view& view) {
   const survey& evidence = view.status.evidence;
   w.member("connections", view.totals.connections);
   w.member("subscriptions", view.totals.subscriptions);
   write_status_traffic(w, view.totals);
+  client_traffic::of(view.totals).write(w, "client_traffic");
+  view.status.client_rates.write(w, "client_rates");
   w.member("slow_consumers", view.totals.slow_consumers.total());
   w.member("stale_connections", view.totals.stale_connections.total());
   w.member("mem", view.usage.memory_bytes);
@@ -133,6 +145,7 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
       if (link.kind == "route" && link.connections > 0) w.value(link.peer);
     w.end_array();
   }
+  w.member_if("away", evidence.away);
   if (!evidence.jetstream_peers.empty()) {
     w.key("jetstream_peers");
     w.begin_array();
@@ -154,6 +167,7 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   w.member("sync_interval", interval.count() == 0 ? "always" : format_span(interval));
   if (evidence.process.syncs.all.count > 0)
     w.member("sync_time", format_span(evidence.process.syncs.usual_time()));
+  if (evidence.catch_up.streams > 0) write_catch_up(w, evidence.catch_up);
   if (view.jetstream->is_clustered()) write_status_meta(w, *view.jetstream->meta);
   w.end_object();
 }
@@ -247,6 +261,11 @@ void write_peer_figures(json_writer& w, std::string_view answer) {
   for (const auto& [name, in_statsz] : figures)
     w.member(name, root.at(prefix + (is_statusz ? name : in_statsz)).amount());
   if (!is_statusz) return w.member("status", "up");
+  if (const json_value told = root.at("/data/client_traffic"); told.exists()) {
+    client_traffic traffic;
+    traffic.add(told);
+    traffic.write(w, "client_traffic");
+  }
   w.member_if("release", root.at("/data/version").text());
   if (const std::vector<json_value> routes = root.at("/data/routes").items(); !routes.empty()) {
     w.key("routes");
@@ -264,8 +283,9 @@ void write_peer_figures(json_writer& w, std::string_view answer) {
 
 result<statusz_options> parse_statusz(const query& params) {
   statusz_options out;
-  for (const auto& [name, flag] : {std::pair{"links", &out.links}, std::pair{"peers", &out.peers},
-                                   std::pair{"busy", &out.busy}})
+  for (const auto& [name, flag] :
+       {std::pair{"links", &out.links}, std::pair{"peers", &out.peers},
+        std::pair{"busy", &out.busy}, std::pair{"cluster", &out.cluster}})
     if (const auto read = read_parameter(params, name, flag); !read) return read.error();
   return out;
 }
@@ -280,6 +300,9 @@ std::string render_statusz(const statusz_options& options, const statusz_view& v
     write_migration_status(w, view.status.evidence, view.peer_answers);
     if (options.links) write_status_links(w, view);
     if (options.peers) write_status_peers(w, view);
+    if (options.cluster)
+      write_cluster_status(w, render_statusz({}, view),
+                           peer_statuses(view.node, view.status.evidence.links, view.peer_answers));
   });
 }
 

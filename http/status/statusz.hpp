@@ -13,13 +13,11 @@
 
 namespace troupe::http {
 
-/// Further problems of a kind are only counted.
-inline constexpr size_t problems_listed_of_kind = 10;
-
 struct statusz_options {
   bool links = false;
-  bool peers = false; // figures of the other servers of the cluster
-  bool busy = false;  // the busiest actors and accounts
+  bool peers = false;   // figures of the other servers of the cluster
+  bool cluster = false; // the problems and sums of all its servers
+  bool busy = false;    // the busiest actors and accounts
 };
 result<statusz_options> parse_statusz(const query& params);
 

@@ -8,9 +8,12 @@ import { codeOf, send, textOf } from "./session.js";
  * @typedef {{in_msgs: number, out_msgs: number, in_bytes: number, out_bytes: number, rates?: import("./rates.js").Rates}} Traffic
  * @typedef {{kind: string, severity: string, title: string, reason: string, advice: string, since: string, last: string,
  *   age: string, count?: number, counts?: string, account?: string, user?: string, cid?: number, stream?: string,
- *   consumer?: string, link?: string}} Problem
+ *   consumer?: string, link?: string, server?: string}} Problem
+ * @typedef {Problem & {servers?: string[], also: Problem[], also_unlisted?: number}} Cause
+ * @typedef {{status: string, problems: Cause[], unlisted: number, servers: number, unheard?: string[], connections: number, subscriptions: number,
+ *   under_way: {kind: string, server: string, text: string, copied?: number, total?: number}[]}} ClusterStatus
  * @typedef {Traffic & {connections: number, subscriptions: number, slow_consumers: number, mem: number, cpu: number,
- *   problem_counts: Record<string, number>}} Figures
+ *   problem_counts: Record<string, number>, client_traffic?: Traffic}} Figures
  * @typedef {Partial<Figures> & {server_name: string, status: string, release?: string, routes?: string[], dashboard?: string}} Peer
  * @typedef {{name: string, release?: string, level?: number, up: boolean}} Member
  * @typedef {{level: number, members: Member[],
@@ -22,7 +25,7 @@ import { codeOf, send, textOf } from "./session.js";
  *   compatible_version: string, now: string, start: string, uptime: string, host: string, port: number,
  *   auth_required: boolean, tls: boolean, lame_duck: boolean, system_account: string, cores: number,
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
- *   peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string, longest_turn_actor?: ActorName, backup?: Backups,
+ *   cluster_status: ClusterStatus, peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string, longest_turn_actor?: ActorName, backup?: Backups,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
  *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string,
  *   cluster?: {meta_leader?: string, servers: number, servers_down: number}, releases?: Releases}}} Status
@@ -34,7 +37,8 @@ import { codeOf, send, textOf } from "./session.js";
  * @typedef {Traffic & {cid: number, type: string, ip: string, port: number, name?: string, lang?: string, version?: string,
  *   account?: string, name_tag?: string, authorized_user?: string, issuer_key?: string, tls_version?: string, start: string,
  *   stop?: string, reason?: string, rtt: string, idle: string, uptime: string, pending_bytes: number, stalls?: number,
- *   subscriptions: number, mqtt_client?: string, subscriptions_list_detail?: Subscription[]}} Connection
+ *   subscriptions: number, mqtt_client?: string, subscriptions_list_detail?: Subscription[],
+ *   server_name?: string, server_id?: string}} Connection
  * @typedef {{acc: string, name: string, conns: number, leafnodes: number, num_subscriptions: number, slow_consumers: number,
  *   sent: {msgs: number, bytes: number}, received: {msgs: number, bytes: number}} & Traffic} Account
  * @typedef {{leader?: string, leader_since?: string, raft_group?: string,
@@ -90,16 +94,21 @@ async function get(page, query = {}) {
 /** @template {{rtt?: string, uptime?: string, idle?: string}} T @param {T} row */
 const withTimes = (row) => ({ ...row, rtt: duration(row.rtt), uptime: duration(row.uptime), idle: duration(row.idle) });
 
+/** Puts the traffic of its clients in place of all traffic, which includes links and replication. @template {Peer} T @param {T} server @returns {T} */
+const withClientTraffic = (server) => ({ ...server, in_msgs: undefined, out_msgs: undefined, in_bytes: undefined, out_bytes: undefined, ...server.client_traffic });
+
 /** @returns {Promise<Status>} */
 export async function status() {
   /** @type {Status} */
-  const page = await get("statusz", { peers: 1 });
+  const page = await get("statusz", { peers: 1, cluster: 1 });
   const at = Date.parse(page.now);
-  return { ...withTraffic(withTimes(page), "self", at), peers: page.peers.map((peer) => withTraffic(peer, `peer ${peer.server_name}`, at)) };
+  return { ...withTraffic(withClientTraffic(withTimes(page)), "self", at),
+    peers: page.peers.map((peer) => withTraffic(withClientTraffic(peer), `peer ${peer.server_name}`, at)) };
 }
 
 /** @returns {Promise<Record<string, number>[]>} */
-export const history = async () => (await get("historyz")).samples;
+export const history = async () => (await get("historyz")).samples
+  .map((/** @type {{client_rates: Traffic}} */ { client_rates: rates, ...rest }) => ({ ...rest, ...rates }));
 
 /** Nothing if there is none. @param {Values} query @returns {Promise<ConsumerPage | undefined>} */
 export const consumer = (query) => get("consumerz", query);
@@ -127,10 +136,17 @@ export const mqtt = async (acc) => (await get("mqttz", { acc })).accounts.find((
 /** @returns {Promise<{root: Actor, busy: {share: number, actors: BusyActor[], accounts: BusyAccount[]}}>} */
 export const actors = () => get("actorz");
 
-/** @param {Values} query @returns {Promise<{rows: Connection[], total: number}>} */
-export async function connections(query) {
-  const page = await get("connz", { auth: 1, ...query });
-  return { rows: (page.connections ?? []).map((/** @type {Connection} */ c) => withTraffic(withTimes(c), `client ${c.cid}`)), total: page.total };
+/**
+ * Those of the whole cluster, or of `query.server`. Only the rows of a cluster name their server.
+ * @param {Status} of @param {Values} query @returns {Promise<{rows: Connection[], total: number, missing: Reporter[]}>}
+ */
+export async function connections(of, { server, ...query }) {
+  const isOwn = of.peers.length === 0 ? !server || server === of.server_name : server === of.server_name;
+  const page = await (isOwn ? get("connz", { auth: 1, ...query }) : get("clientz", { auth: 1, server, ...query }));
+  const home = of.peers.length > 0 ? { server_name: of.server_name, server_id: of.server_id } : {};
+  const rows = (page.connections ?? []).map((/** @type {Connection} */ c) => ({ ...home, ...c }));
+  return { rows: rows.map((/** @type {Connection} */ c) => withTraffic(withTimes(c), `client ${c.server_id} ${c.cid}`)), total: page.total,
+    missing: (page.servers ?? []).filter((/** @type {Reporter} */ one) => !["ok", "down"].includes(one.state)) };
 }
 
 /** @param {Values} query @returns {Promise<{rows: Subscription[], total: number}>} */

@@ -65,9 +65,10 @@ function showHeader(status) {
   update(byId("server-name"), [shortKey(status.server_name)]);
   update(byId("about"), [`version ${status.version} \u00b7 up ${status.uptime}`]);
   const n = problemCount(status);
-  if (n > 0) showHealth(counted(n, "problem"), status.status);
+  if (n > 0) showHealth(counted(n, "problem"), status.cluster_status.status);
   else if (status.lame_duck) showHealth("lame duck", "warning");
   else if (status.backup?.failed_on.length) showHealth("backup failed", "warning");
+  else if (status.cluster_status.unheard && status.system_account) showHealth("incomplete", "warning");
   else showHealth("healthy", "ok");
 }
 
@@ -98,12 +99,13 @@ function showControls() {
     el("a", { id: "tab-" + id, href: "#" + id, "aria-current": String(id === (view.tab ?? view.id)) }, title)));
   byId("controls").hidden = !view.search || !mayMonitor();
   search.placeholder = `Search by ${view.search}`;
-  const { q, acc, state } = params;
+  const { q, acc, state, server } = params;
   update(byId("filters"), [
-    ...(view.id === "connections" ? [chip("Open", view.id, { q, acc }, !state && params.sort !== "last"),
-      chip("Recently active", view.id, { q, acc, sort: "last" }, params.sort === "last"),
-      chip("Closed", view.id, { q, acc, state: "closed" }, state === "closed")] : []),
-    acc && chip(`Account ${shortKey(acc)} \u00d7`, view.id, { q, state }, true)]);
+    ...(view.id === "connections" ? [chip("Open", view.id, { q, acc, server }, !state && params.sort !== "last"),
+      chip("Recently active", view.id, { q, acc, server, sort: "last" }, params.sort === "last"),
+      chip("Closed", view.id, { q, acc, server, state: "closed" }, state === "closed")] : []),
+    acc && chip(`Account ${shortKey(acc)} \u00d7`, view.id, { q, state, server }, true),
+    server && chip(`Server ${shortKey(server)} \u00d7`, view.id, { q, acc, state }, true)]);
 }
 
 let round = 0;

@@ -43,7 +43,7 @@ function sourceNote(page, status) {
   if (!page || page.server.name === status.server_name) return "";
   const { server } = page;
   const there = server.name && dashboardLink(`The dashboard of ${server.name}`, status, server.name, location.hash);
-  return server.state === "ok" ? note("These are the leader's figures. ", there, " has that server's other problems.")
+  return server.state === "ok" ? note("These are the leader's figures. ", there, " has that server's charts and actors.")
     : el("div", { id: "no-leader-figures" }, banner("warning", reporterText(server), there instanceof Node && there));
 }
 

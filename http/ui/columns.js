@@ -32,13 +32,17 @@ const traffic = [
 
 /** @type {Column<Connection>[]} */
 const client = [
-  { title: "Id", minor: true, value: (c) => c.cid, to: (c) => ["connection", { cid: c.cid }], order: "cid" },
+  { title: "Id", minor: true, value: (c) => c.cid, to: (c) => ["connection", { cid: c.cid, server: c.server_name }], order: "cid" },
   { title: "Name", value: (c) => c.name ?? c.mqtt_client ?? ([c.lang, c.version].join(" ").trim() || `client ${c.cid}`),
-    to: (c) => ["connection", { cid: c.cid }] },
+    to: (c) => ["connection", { cid: c.cid, server: c.server_name }] },
   { title: "Address", minor: true, value: (c) => `${c.ip}:${c.port}` },
   { title: "Account", minor: true, value: (c) => c.name_tag ?? c.account ?? "$G", to: (c) => ["account", { acc: c.account ?? "$G" }] },
   { title: "User", minor: true, value: (c) => c.authorized_user },
 ];
+
+/** Adds the column of the server where the rows have one. @param {Column<Connection>[]} all @param {Connection[]} rows @returns {Column<Connection>[]} */
+export const withServer = (all, rows) => (rows.some((c) => c.server_name)
+  ? [...all.slice(0, 2), { title: "Server", value: (c) => c.server_name, to: (c) => ["connections", { server: c.server_name }] }, ...all.slice(2)] : all);
 
 /** @type {Column<Connection>[]} */
 export const connections = [...client,

@@ -3,7 +3,7 @@ import * as api from "./api.js";
 import * as columns from "./columns.js";
 import { accountLink, badge, copyable, facts, heading, link, note } from "./dom.js";
 import { bytes, moment, shortKey, volume, whole } from "./format.js";
-import { streamsPause } from "./lists.js";
+import { missingClients, streamsPause } from "./lists.js";
 import { dashboardLink, problemsOf } from "./problems.js";
 import { listing, pageSize, table } from "./table.js";
 
@@ -12,8 +12,10 @@ import { listing, pageSize, table } from "./table.js";
 /** @type {Load} */
 export async function connection(place) {
   const cid = Number(place.params.cid);
-  const top = [heading(`Connection ${place.params.cid}`), problemsOf(place.status, (p) => p.cid === cid)];
-  const [c] = cid > 0 ? (await api.connections({ cid, state: "any", subs: "detail" })).rows : [];
+  const { server = place.status.server_name } = place.params;
+  const top = [heading(`Connection ${place.params.cid}`), problemsOf(place.status, (p) => p.cid === cid && p.server === server)];
+  const { rows: [c], missing } = cid > 0 ? await api.connections(place.status, { cid, server, state: "any", subs: "detail" }) : { rows: [], missing: [] };
+  if (missing.length > 0) return { nodes: [...top, missingClients(missing)] };
   if (!c) return { nodes: [...top, note("No such client: it is a part of the server, or it closed too long ago.")] };
   const acc = c.account ?? "$G";
   const subs = (c.subscriptions_list_detail ?? []).map((s) => ({ ...s, account: acc }));
@@ -21,12 +23,12 @@ export async function connection(place) {
     nodes: [...top, heading("Client"), facts([
       ["State", c.stop ? `closed at ${moment(c.stop)}: ${c.reason}` : badge("open", "ok")],
       ["Name", copyable(c.name)], ["MQTT client id", copyable(c.mqtt_client)], ["Library", [c.lang, c.version].join(" ").trim()], ["Address", copyable(`${c.ip}:${c.port}`)],
-      ["Transport", c.type + (c.tls_version ? `, TLS ${c.tls_version}` : "")],
+      ["Server", c.server_name], ["Transport", c.type + (c.tls_version ? `, TLS ${c.tls_version}` : "")],
       ["Account", accountLink(acc)], ["User", copyable(c.authorized_user)], ["Issuer", copyable(c.issuer_key)],
       ["Connected", `${moment(c.start)} (${c.uptime})`], ["Idle", c.idle], ["Round trip", c.rtt],
       ["Published", volume(c.in_msgs, c.in_bytes)], ["Delivered", volume(c.out_msgs, c.out_bytes)],
       ["Pending", bytes(c.pending_bytes)], ["Publisher stalls", c.stalls]]),
-    heading("Subscriptions"), ...listing(columns.subscriptions, subs, place)],
+    heading("Subscriptions"), ...listing(columns.subscriptions.filter((one) => one.title !== "Connection"), subs, place)],
     pauseMs: subs.length,
   };
 }
@@ -44,19 +46,20 @@ function sessionsOf(mqtt) {
 
 /** @type {Load} */
 export async function account({ params: { acc = "$G" }, status }) {
-  const [all, clients, streams, mqtt] = await Promise.all([api.accounts(), api.connections({ acc, limit: pageSize }),
+  const [all, clients, streams, mqtt] = await Promise.all([api.accounts(), api.connections(status, { acc, limit: pageSize }),
     api.clusterStreams(status, { acc }), api.mqtt(acc)]);
   const a = all.find((one) => one.acc === acc);
   if (!a) return { nodes: [heading(`Account ${acc}`), note("This server has no such account.")] };
   return {
-    nodes: [heading(`Account ${shortKey(a.name || acc)}`), problemsOf(status, (p) => p.account === acc), heading("Usage"), facts([
+    nodes: [heading(`Account ${shortKey(a.name || acc)}`), problemsOf(status, (p) => p.account === acc), heading(status.peers.length > 0 ? "Usage on this server" : "Usage"), facts([
       ["Id", copyable(acc)], ["Connections", link(whole(a.conns), "connections", { acc })], ["Leaf nodes", a.leafnodes],
       ["Subscriptions", link(whole(a.num_subscriptions), "subjects", { acc })], ["Streams", link(whole(streams.length), "streams", { acc })],
       ["Published", volume(a.received.msgs, a.received.bytes)], ["Delivered", volume(a.sent.msgs, a.sent.bytes)],
       ["Slow consumers", a.slow_consumers]]),
-    heading(clients.total > pageSize ? `First ${pageSize} connections` : "Connections"), table(columns.connections, clients.rows),
+    heading(clients.total > pageSize ? `First ${pageSize} connections` : "Connections"), missingClients(clients.missing),
+    table(columns.withServer(columns.connections, clients.rows), clients.rows),
     ...(streams.length > 0 ? [heading("Streams"), table(columns.streams, streams)] : []), ...sessionsOf(mqtt)],
-    pauseMs: status.connections + 10 * all.length + streamsPause(status) + streams.length + (mqtt?.store?.sessions ?? 0) / 10,
+    pauseMs: status.cluster_status.connections + 10 * all.length + streamsPause(status) + streams.length + (mqtt?.store?.sessions ?? 0) / 10,
   };
 }
 

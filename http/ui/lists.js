@@ -33,32 +33,44 @@ const storageNote = (status, inCluster, js = status.jetstream) => note(js
     + (js.cluster ? ` That is this server alone. ${inCluster}` : "")
   : whereStreamsAre(status));
 
+/** @type {Record<string, string>} */
+const reporterStates = { waiting: "has been asked", "no answer": "does not answer", down: "is down", unsupported: "runs a release that sends no figures",
+  "login required": "sends figures only to servers with a monitoring login", "too large": "has a report that is too large to send",
+  withheld: "has no monitoring port as open as this one, so its clients show only behind a monitoring login",
+  "no system account": "cannot be asked without a system account" };
+
+/** @param {api.Reporter[]} missing */
+export const missingClients = (missing) => el("div", { id: "missing-clients" },
+  missing.length > 0 && banner("warning", `The clients of ${counted(missing.length, "server")} are not listed`, missing.map(reporterText).join(" ")));
+
 const mostRated = 1000;
 
 /** @type {Load} */
 export async function connections(place) {
-  const { q, acc, state, sort } = place.params;
+  const { q, acc, state, sort, server } = place.params;
   const closed = state === "closed";
   // The server knows no rates, but which connections were active last.
   const byRate = closed ? undefined : columns.connections.find((c) => c.order === sort && c.title === sort);
-  const { rows, total } = await api.connections(byRate ? { search: q, acc, sort: "last", limit: mostRated }
-    : { search: q, acc, state, sort: sort ?? (closed ? "stop" : "cid"), offset: offsetOf(place), limit: pageSize });
+  const { rows, total, missing } = await api.connections(place.status, byRate ? { search: q, acc, server, sort: "last", limit: mostRated }
+    : { search: q, acc, server, state, sort: sort ?? (closed ? "stop" : "cid"), offset: offsetOf(place), limit: pageSize });
   if (byRate) rows.sort((a, b) => Number(byRate.value(b) ?? 0) - Number(byRate.value(a) ?? 0));
   return {
-    nodes: [table(closed ? columns.closedConnections : columns.connections, systemLast(rows, place), place),
+    nodes: [missingClients(missing), table(columns.withServer(closed ? columns.closedConnections : columns.connections, rows), systemLast(rows, place), place),
       byRate ? total > mostRated && note(`From the ${whole(mostRated)} connections that were active last.`) : pager(place, total)],
-    pauseMs: Math.max(total, place.status.connections),
+    pauseMs: Math.max(total, place.status.cluster_status.connections),
   };
 }
 
 /** @type {Load} */
 export async function slow(place) {
-  const [open, ...closed] = await Promise.all([api.connections({ sort: "pending", limit: pageSize }),
-    ...["Slow Consumer", "Stale Connection"].map((search) => api.connections({ state: "closed", sort: "stop", search, limit: pageSize }))]);
+  // A server asks each of its peers only two questions at a time.
+  const open = await api.connections(place.status, { sort: "pending", limit: pageSize });
+  const closed = await Promise.all(["Slow Consumer", "Stale Connection"]
+    .map((search) => api.connections(place.status, { state: "closed", sort: "stop", search, limit: pageSize })));
   const rows = [...open.rows.filter((c) => c.pending_bytes > 0 || c.stalls),
     ...closed.flatMap((page) => page.rows).filter((c) => /^(Slow|Stale) /.test(c.reason ?? ""))];
   return {
-    nodes: listing(columns.closedConnections, rows, place),
+    nodes: [missingClients(open.missing), ...listing(columns.withServer(columns.closedConnections, rows), rows, place)],
     footnote: "Connections that lag behind, and those closed for it.",
     pauseMs: 2 * open.total,
   };
@@ -102,10 +114,6 @@ export async function streams(place) {
   const scope = "Listed are the streams of the whole cluster; a star marks the leader.";
   return { nodes: [...listing(columns.streams, rows, place), storageNote(place.status, scope)], pauseMs: streamsPause(place.status) + rows.length };
 }
-
-/** @type {Record<string, string>} */
-const reporterStates = { waiting: "has been asked", "no answer": "does not answer", down: "is down", unsupported: "runs a release that sends no figures",
-  "login required": "sends figures only to servers with a monitoring login", "too large": "has a report that is too large to send" };
 
 /** Why a server's figures are old or missing. @param {api.Reporter} server */
 export function reporterText({ name, state, age_ms: age = 0 }) {

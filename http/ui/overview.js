@@ -24,16 +24,20 @@ function welcome(status) {
 
 /** @param {Status} s */
 function tiles(s) {
-  const latest = samples[samples.length - 1];
-  const rate = (/** @type {string} */ field, format = count) => (field in latest ? format(latest[field]) + "/s" : "\u2026");
+  const { connections: clients, subscriptions } = s.cluster_status;
+  const rate = (/** @type {string} */ field, format = count) => {
+    const all = sum([s, ...s.peers].map((server) => server.rates?.[field]));
+    return all === undefined ? "\u2026" : format(all) + "/s";
+  };
+  const here = s.peers.length > 0 ? " here" : "";
   const all = [
-    ["connections", "Connections", whole(s.connections), `${whole(s.subscriptions)} subscriptions`, "#connections"],
+    ["connections", "Connections", whole(clients), `${whole(subscriptions)} subscriptions`, "#connections"],
     ["in_msgs", "Messages in", rate("in_msgs"), rate("in_bytes", bytes), "#connections?sort=msgs_from"],
     ["out_msgs", "Messages out", rate("out_msgs"), rate("out_bytes", bytes), "#connections?sort=msgs_to"],
-    ["slow_consumers", "Closed as slow", whole(s.slow_consumers), `${whole(s.stale_connections)} as stale`, "#slow"],
-    ["cpu", "Processor", percent(s.cpu), `of ${s.cores * 100}%`],
-    s.jetstream ? ["storage", "File storage", bytes(s.jetstream.storage), `of ${bytes(s.jetstream.max_storage)}`, "#streams"]
-      : ["mem", "Memory", bytes(s.mem), "resident"],
+    ["slow_consumers", "Closed as slow" + here, whole(s.slow_consumers), `${whole(s.stale_connections)} as stale`, "#slow"],
+    ["cpu", "Processor" + here, percent(s.cpu), `of ${s.cores * 100}%`],
+    s.jetstream ? ["storage", "File storage" + here, bytes(s.jetstream.storage), `of ${bytes(s.jetstream.max_storage)}`, "#streams"]
+      : ["mem", "Memory" + here, bytes(s.mem), "resident"],
   ];
   return el("section", { id: "tiles", "aria-label": "Figures" }, ...all.map(([id, name, value, more, href]) =>
     el(href ? "a" : "div", { id: "tile-" + id, class: "card tile", href }, name, el("b", {}, value), more)));
@@ -52,7 +56,7 @@ function charts(place) {
     status.jetstream ? { title: "Stored in streams", format: bytes, series: [["stored", ""]] }
       : { title: "Subscriptions", format: count, series: [["subscriptions", ""]] },
   ];
-  return chartSection(place, "History", all, samples);
+  return chartSection(place, status.peers.length > 0 ? "History of this server" : "History", all, samples);
 }
 
 /** @param {Status["jetstream"]} js */
@@ -106,10 +110,10 @@ function withSums(servers) {
 /** @param {import("./table.js").Place} place */
 const summary = ({ view, status, params }) => [
   allProblems(status),
-  status.connections === 0 && status.problems.length === 0 ? welcome(status) : "",
+  status.cluster_status.connections === 0 && status.cluster_status.problems.length === 0 && !status.cluster_status.unheard ? welcome(status) : "",
   tiles(status),
   status.cluster ? el("section", { id: "nodes" }, el("h2", {}, `Cluster ${status.cluster}`), table(columns.nodes, withSums(withReleases(status))),
-    status.peers.length > 0 && note("A message between two servers counts on both."), metaGroup(status.jetstream?.cluster, status.jetstream?.releases)) : "",
+    status.peers.length > 0 && note("The traffic is that of clients. Links has the traffic between servers."), metaGroup(status.jetstream?.cluster, status.jetstream?.releases)) : "",
   pendingUpgrade(status.jetstream?.releases),
   backups(status),
   charts({ view, params, status }),
@@ -126,7 +130,7 @@ const mostListed = 1000;
 /** @type {import("./lists.js").Load} */
 export async function overview(place) {
   await fillGaps(Date.parse(place.status.now));
-  if (place.status.connections > mostListed) return { nodes: summary(place) };
+  if (place.status.cluster_status.connections > mostListed) return { nodes: summary(place) };
   const { nodes } = await connections({ ...place, view: "connections", params: {} })
     .catch((error) => ({ nodes: [note(`They cannot be listed (${error}).`)] })); // the problems still show
   return { nodes: [...summary(place), el("h2", {}, "Connections"), ...nodes] };

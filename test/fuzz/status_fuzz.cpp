@@ -2,6 +2,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "http/endpoints/clientz.hpp"
+#include "http/status/cluster_status.hpp"
 #include "http/status/status_text.hpp"
 #include "http/status/statusz.hpp"
 #include "protocol/json/reader.hpp"
@@ -14,6 +16,19 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     for (const unsigned char c : report->text)
       if ((c < ' ' && c != '\n') || c == 0x7f) __builtin_trap();
   }
+  clientz_options options;
+  std::vector<server_clients> servers(2);
+  for (server_clients& one : servers)
+    read_clients(options, page, one);
+  std::string cluster;
+  troupe::json_writer of_cluster(cluster);
+  of_cluster.begin_object();
+  write_cluster_status(
+      of_cluster, page,
+      {{"a", "", peer_state::ok, page, true}, {"b", "", peer_state::withheld, page}});
+  of_cluster.end_object();
+  for (const std::string& json : {cluster, render_clientz(options, servers, {})})
+    if (troupe::json_reader reader; !reader.read(json)) __builtin_trap();
   std::string figures;
   troupe::json_writer w(figures);
   w.begin_object();

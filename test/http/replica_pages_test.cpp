@@ -2,6 +2,7 @@
 #include "http/endpoints/raft_metrics.hpp"
 #include "http/endpoints/stream_supervision.hpp"
 #include "http/status/problem_rules.hpp"
+#include "http/status/replica_rules.hpp"
 #include "test/catch.hpp"
 #include "test/http/fake_source.hpp"
 
@@ -78,6 +79,25 @@ TEST_CASE("replica pages: a catch-up is unhealthy at once and a problem after a 
   CHECK(node.problems_after(0s).empty());
   CHECK(node.problems_after(29s).empty());
   CHECK(node.problems_after(1s) == "replica_behind");
+}
+
+TEST_CASE("replica pages: a catch-up counts from the first message or entry", "[http]") {
+  following_node node;
+  CHECK(measure_catch_up(*node.all).streams == 0);
+  node.status.replica_trouble = observe::catch_up_trouble;
+  CHECK(measure_catch_up(*node.all).streams == 1);
+  const auto member = std::make_shared<observe::group_snapshot>();
+  member->transfer = {1026, 1100};
+  node.stream.member = member;
+  node.stream.info.state.first_seq = 1001;
+  CHECK(measure_catch_up(*node.all).copied == 25);
+  CHECK(measure_catch_up(*node.all).total == 100);
+  CHECK(find_problems(node.evidence).at(0).reason.contains("25% copied"));
+  member->transfer = {};
+  member->first_index = 11;
+  member->applied = 13;
+  member->leader_committed = 20;
+  CHECK(measure_catch_up(*node.all).percent() == 30);
 }
 
 TEST_CASE("replica pages: a replica in transit counts only by name, or if it fails", "[http]") {

@@ -121,6 +121,43 @@ TEST_CASE("status: losses of a link count by episode, also across its absence", 
   CHECK(node.problems[0].count == 1);
 }
 
+TEST_CASE("status: a server that has left by lame duck mode is missed after five minutes",
+          "[http]") {
+  surveyed_node node;
+  link_state link;
+  link.kind = "route";
+  link.peer = "b";
+  link.connections = 4;
+  node.links = {link};
+  CHECK(node.after(0s).empty());
+  node.leavers = {"b"};
+  SECTION("if this server dials it") {
+    node.links[0].connections = 0;
+    node.links[0].losses = node.links[0].planned_losses = 4;
+    CHECK(node.after(1s).empty());
+    CHECK(node.after(299s).empty());
+    CHECK(node.after(1s) == "link_down");
+  }
+  SECTION("and never if it only dialed in") {
+    node.links.clear();
+    CHECK(node.after(1s).empty());
+    CHECK(node.after(1h).empty());
+  }
+}
+
+TEST_CASE("status: an ordered consumer without a reader is no problem", "[http]") {
+  surveyed_node node;
+  consumer_info& c = node.add_consumer();
+  c.num_pending = 10'000;
+  c.config.ack = ack_policy::none;
+  c.config.inactive_threshold = 5min;
+  node.after(0s);
+  CHECK(node.after(4min).empty());
+  c.config.durable_name = "kept";
+  node.after(0s);
+  CHECK(node.after(1min) == "consumer_stalled consumer_lagging");
+}
+
 TEST_CASE("status: a survey that fails ends no problem and closes no link", "[http]") {
   surveyed_node node;
   node.links.emplace_back().connections = 1;

@@ -15,6 +15,7 @@
 #include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/stream_core.hpp"
 #include "actors/jetstream/stream/stream_turns.hpp"
+#include "actors/observe/replication_snapshot.hpp"
 #include "actors/raft/group_member.hpp"
 
 namespace troupe::jetstream {
@@ -44,6 +45,10 @@ public:
   void on_note(raft::node_id from, replica_note note);
   /// The files have just the entries that the member counts as applied.
   bool is_consistent() const;
+  observe::transfer_position transfer_position() const {
+    if (!transfer_ || !transfer_->has_head()) return {};
+    return {value(transfer_->next()), value(transfer_->head().last)};
+  }
   /// The node has no room for a transfer.
   void set_blocked(bool is_blocked) { is_blocked_ = is_blocked; }
   /// An entry was applied, or taken as the leader.

@@ -581,7 +581,8 @@ std::int64_t stream_replica::consumer_count() const {
 }
 
 stream_report stream_replica::begin_report(stream_info info, const report_stream& wanted) const {
-  stream_report out(std::move(info), report_.snapshot(), wanted.only_busy);
+  const auto transfer = follower_ ? follower_->transfer_position() : observe::transfer_position{};
+  stream_report out(std::move(info), report_.snapshot(transfer), wanted.only_busy);
   if (wanted.with_consumers && !wanted.only_busy && s_.service.consumers() == nullptr)
     out.add(report_.stored_consumers());
   return out;

@@ -41,6 +41,8 @@ public:
   bool has_head() const { return head_.has_value(); }
   /// Once it has come.
   const head_note& head() const { return *head_; }
+  /// The first message that it has yet to get.
+  stream_seq next() const { return next_; }
   raft::log_index log_end() const { return log_end_; }
 
 private:

@@ -46,9 +46,9 @@ bool counts_as_current(const group_view& group, bool is_ready, election_grace& g
   return grace.step(found, group.port.home().now());
 }
 
-std::shared_ptr<const observe::group_snapshot>
-snapshot_group(const raft::group_member& member, const leader_watch& watch,
-               std::optional<api_time> leader_since) {
+std::shared_ptr<observe::group_snapshot> snapshot_group(const raft::group_member& member,
+                                                        const leader_watch& watch,
+                                                        std::optional<api_time> leader_since) {
   const auto text = [](raft::node_id node) {
     return node == raft::node_id{} ? std::string() : raft::to_text(node);
   };
@@ -63,6 +63,7 @@ snapshot_group(const raft::group_member& member, const leader_watch& watch,
   out->first_index = value(member.first_index());
   out->last_index = value(member.last().index);
   out->last_term = value(member.last().term);
+  out->leader_committed = value(member.progress_of_leader().commit);
   out->voters = member.members().voters.size();
   out->leaders_seen = watch.leaders();
   out->leader_since = leader_since;

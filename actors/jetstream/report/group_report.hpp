@@ -21,9 +21,9 @@ leader_watch::event watch_leader(const group_view& group, leader_watch& watch);
 /// commit of a new leader, the election counts as under way.
 bool counts_as_current(const group_view& group, bool is_ready, election_grace& grace,
                        bool is_near = true);
-std::shared_ptr<const observe::group_snapshot> snapshot_group(const raft::group_member& member,
-                                                              const leader_watch& watch,
-                                                              std::optional<api_time> leader_since);
+std::shared_ptr<observe::group_snapshot> snapshot_group(const raft::group_member& member,
+                                                        const leader_watch& watch,
+                                                        std::optional<api_time> leader_since);
 /// For advisories, which list the sender too.
 std::vector<replica_info> all_replicas(const group_view& group);
 

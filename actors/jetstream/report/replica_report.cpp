@@ -122,7 +122,7 @@ void replica_report::report_health() {
       member.is_receiving() || member.needs_transfer() || (member.is_current() && !is_near);
   std::string_view trouble;
   if (has_hole_) trouble = observe::hole_trouble;
-  else if (lags) trouble = "stream catching up";
+  else if (lags) trouble = observe::catch_up_trouble;
   else if (member.leader() == raft::node_id{}) trouble = "group has no leader";
   else if (member.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member.is_current()) trouble = "group node unhealthy";
@@ -152,8 +152,11 @@ cluster_info replica_report::describe() const {
   return out;
 }
 
-std::shared_ptr<const observe::group_snapshot> replica_report::snapshot() const {
-  return snapshot_group(group_.member, watch_, leader_since_);
+std::shared_ptr<const observe::group_snapshot>
+replica_report::snapshot(const observe::transfer_position& transfer) const {
+  auto out = snapshot_group(group_.member, watch_, leader_since_);
+  out->transfer = transfer;
+  return out;
 }
 
 std::vector<consumer_info> replica_report::stored_consumers() const {

@@ -47,7 +47,8 @@ public:
   void on_scrubbed(std::uint64_t bytes) const;
 
   cluster_info describe() const;
-  std::shared_ptr<const observe::group_snapshot> snapshot() const;
+  std::shared_ptr<const observe::group_snapshot>
+  snapshot(const observe::transfer_position& transfer) const;
   /// As far as a follower knows them.
   std::vector<consumer_info> stored_consumers() const;
 
