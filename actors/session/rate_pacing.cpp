@@ -11,7 +11,7 @@
 #include "actors/reactor/socket_progress.hpp"
 #include "actors/session/client_hub.hpp"
 #include "actors/session/hub_client.hpp"
-#include "protocol/client/go_quote.hpp"
+#include "actors/session/rate_choice.hpp"
 #include "protocol/client/parser.hpp"
 
 namespace troupe {
@@ -33,64 +33,17 @@ observe::incident pacing_incident(const hub_client& client) {
   return event;
 }
 
-/// The key of a callout's user is new for each connection, and its name need not be unique.
-std::string bucket_owner(const hub_client& client, const user_rules& user,
-                         const config::rate_limit& limit) {
-  if (user.token) return user.identity;
-  if (!user.by_callout) return user.name;
-  return fmt::format("{} {} {}", limit.msgs, limit.bytes,
-                     client.report.snapshot(false).authorized_user);
-}
-
-config::rate_limit limit_by_tags(std::span<const std::string> tags, const std::string& account,
-                                 const std::string& user) {
-  const tagged_rate_limit found = rate_limit_of_tags(tags);
-  if (found.ignored.empty()) return found.limit;
-  observe::incident event;
-  event.kind = observe::incident_kind::tag_ignored;
-  event.account = account;
-  event.user = user;
-  event.detail = go_quote(found.ignored.substr(0, 200))
-                 + " is neither troupe.rate_msgs:N nor troupe.rate_bytes:N with a plain number";
-  observe::record_incident(std::move(event));
-  return found.limit;
-}
-
-std::string rates_text(const config::rate_limit& limit) {
-  const std::string msgs = limit.msgs > 0 ? observe::format_count(limit.msgs, "message") : "";
-  const std::string bytes =
-      limit.bytes > 0 ? observe::format_bytes(static_cast<double>(limit.bytes)) : "";
-  return msgs + (msgs.empty() || bytes.empty() ? "" : " and ") + bytes + " a second";
-}
-
 } // namespace
 
 void rate_pacing::choose(hub_client& client, std::unique_ptr<rate_pacing>& kept) {
-  const user_rules_ptr& user = client.access.rules();
-  const routing::account& account = client.access.account();
-  const auto options = account.rules();
-  const auto bucket = [&](config::rate_limit limit, std::optional<std::string> owner) {
-    const bool has_limit = limit != config::rate_limit{};
-    std::shared_ptr<rate_bucket> found;
-    if (has_limit || kept) // a reload that lifts a limit ends its debt too
-      found = client.hub().node().rates.find(account.name(), std::move(owner), limit,
-                                             client.home().now());
-    return has_limit ? found : nullptr;
-  };
-  std::shared_ptr<rate_bucket> of_user;
-  if (user) {
-    const config::rate_limit limit =
-        user->tags.empty() ? user->rate : limit_by_tags(user->tags, account.name(), user->name);
-    if (limit != config::rate_limit{} || kept)
-      of_user = bucket(limit, bucket_owner(client, *user, limit));
-  }
-  const std::shared_ptr<rate_bucket> of_account = bucket(
-      options->claims ? limit_by_tags(options->claims->tags, account.name(), {}) : options->rate,
-      std::nullopt);
-  const rate_gate::bucket_pair buckets{of_user, of_account};
+  const rated_publisher who{client.access.account(), client.access.rules().get(),
+                            [&client] { return client.report.snapshot(false).authorized_user; },
+                            kept != nullptr};
+  const rate_gate::bucket_pair buckets =
+      choose_rate_buckets(client.hub().node().rates, who, client.home().now());
   if (kept && kept->gate_.buckets() == buckets) return;
   const auto before = std::exchange(
-      kept, of_user || of_account ? std::make_unique<rate_pacing>(client, buckets) : nullptr);
+      kept, buckets[0] || buckets[1] ? std::make_unique<rate_pacing>(client, buckets) : nullptr);
   client.protocol().set_rate_limited(kept != nullptr);
   if (before && kept) kept->acks_ = std::move(before->acks_);
   if (kept && client.has_departed()) kept->on_departed();
@@ -173,10 +126,9 @@ void rate_pacing::report_refusal() const {
 }
 
 void rate_pacing::report(nanos now) {
-  const rate_bucket& cause = *gate_.buckets().at(gate_.waits_for_user() ? 0 : 1);
   observe::incident event = pacing_incident(client_);
   event.category = gate_.waits_for_user() ? "user" : "account";
-  event.reason = "its " + event.category + " may publish " + rates_text(cause.limit());
+  event.reason = describe_awaited_limit(gate_);
   event.count = std::exchange(pauses_, 0);
   if (reports_at_ == nanos::min())
     log::info("{} - Publisher is paced: {}", client_.report.label(), event.reason);
