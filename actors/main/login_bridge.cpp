@@ -61,13 +61,13 @@ void begin_console_request(const node& server, const jetstream::console_caller& 
   }
   // A password that is not enough at the port of clients is not enough here, unless a role says so.
   const node_policy_ptr policy = server.context().policy();
-  if (policy->info.tls_verify && !may_monitor(*caller.user, policy->system_account)) {
+  if (policy->info.tls_verify && !request->publish
+      && !may_monitor(*caller.user, policy->system_account)) {
     const std::string_view why = "needs a role with monitor, since clients need a certificate";
     caller.audit("console", request->subject, why);
     return done(jetstream::console_error(403, why));
   }
-  if (const auto bus = server.operator_bus()) bus->serve_console(caller, *request, done);
-  else done(jetstream::console_error(503, "the console needs a server with JetStream"));
+  server.serve_console(caller, *request, done);
 }
 
 jetstream::console_caller caller_of(const node& server, const monitor_user& who,

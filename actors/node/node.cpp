@@ -507,6 +507,8 @@ result<void> node::start(const std::function<void()>& before_clients,
   parts.system_account = p_->system_account;
   parts.links = p_->links.actors();
   parts.on_lame_duck = [p = p_.get()] { p->links.enter_lame_duck(); };
+  p_->console.open(p_->drivers->at(0));
+  parts.end_console = [p = p_.get()] { p->console.end_client(); };
   parts.jetstream = p_->jetstream;
   parts.mqtt = p_->mqtt;
   parts.on_stopped = [p = p_.get()](int code) { p->stopped.set_value(code); };
@@ -540,6 +542,7 @@ void node::finish() {
   if (p_->activations) p_->activations->stop();
   if (p_->operators) p_->operators->stop();
   if (p_->system_account) p_->system_account->close();
+  p_->console.close();
   p_->links.close();
   p_->hubs.clear();
   p_->issuers->stop(); // a waiting login holds its connection

@@ -27,6 +27,8 @@ namespace troupe {
 namespace jetstream {
 class migration_node;
 class operator_bus;
+struct console_caller;
+struct console_request;
 } // namespace jetstream
 
 namespace mqtt {
@@ -120,6 +122,10 @@ public:
   std::shared_ptr<jetstream::migration_node> migration() const;
   /// nullptr without JetStream.
   std::shared_ptr<jetstream::operator_bus> operator_bus() const;
+  /// Serves a request of the console, without waiting. `done` hears at most once, on any thread.
+  void serve_console(const jetstream::console_caller& caller,
+                     const jetstream::console_request& request,
+                     const std::function<void(result<std::string>)>& done) const;
   /// nullptr without JetStream.
   result<observe::jetstream_snapshot_ptr> streams(const observe::jetstream_query& query) const;
   /// With connections: the first 1,024 of each reactor.

@@ -424,6 +424,7 @@ void node_actor::finish() {
 
 void node_actor::release_children() {
   if (parts_.system_account) parts_.system_account->end_client();
+  if (parts_.end_console) parts_.end_console();
   if (parts_.mqtt) parts_.mqtt->stop();
   for (auto& hub : parts_.hubs) send_exit(hub, caf::exit_reason::user_shutdown);
   for (auto& a : parts_.accounts) send_exit(a.actor, caf::exit_reason::user_shutdown);

@@ -128,6 +128,8 @@ struct node_parts {
   std::vector<std::pair<caf::actor, std::string>> links;
   /// Tells those of lame duck mode; nullptr without them (tests).
   std::function<void()> on_lame_duck;
+  /// Ends the console's internal client before the shards end; nullptr without one (tests).
+  std::function<void()> end_console;
   /// nullptr: the node keeps no messages.
   std::shared_ptr<jetstream_service> jetstream;
   std::shared_ptr<mqtt::mqtt_service> mqtt;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/auth/callout_core.hpp"
+#include "actors/jetstream/operator/console_sender.hpp"
 #include "actors/mqtt/mqtt_service.hpp"
 #include "actors/node/issuer_setup.hpp"
 #include "actors/node/jetstream_setup.hpp"
@@ -77,6 +78,7 @@ struct node::parts {
   link_services links;
   std::shared_ptr<mqtt::mqtt_service> mqtt;
   std::shared_ptr<jetstream_service> jetstream = std::make_shared<jetstream_service>();
+  troupe::jetstream::console_sender console{context};
 
   /// Asked about clients' certificates; what it keeps outlives a reload. At rest until a policy
   /// wants it.

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "actors/jetstream/operator/operator_bus.hpp"
 #include "actors/node/node_inside.hpp"
 #include "actors/session/ask_slices.hpp"
 
@@ -87,6 +88,14 @@ std::shared_ptr<jetstream::migration_node> node::migration() const {
 
 std::shared_ptr<jetstream::operator_bus> node::operator_bus() const {
   return p_->jetstream->operator_bus();
+}
+
+void node::serve_console(const jetstream::console_caller& caller,
+                         const jetstream::console_request& request,
+                         const std::function<void(result<std::string>)>& done) const {
+  if (request.publish || request.close_client) p_->console.serve(caller, request, done);
+  else if (const auto bus = operator_bus()) bus->serve_console(caller, request, done);
+  else done(jetstream::console_error(503, "the console needs a server with JetStream"));
 }
 
 void node::ask_service(std::shared_ptr<const service_question> question,

@@ -8,6 +8,7 @@
 #include "actors/auth/permission_core.hpp"
 #include "actors/auth/role_rights.hpp"
 #include "actors/auth/role_subjects.hpp"
+#include "actors/jetstream/operator/console_rules.hpp"
 #include "actors/jetstream/operator/redrive_client.hpp"
 #include "actors/jetstream/operator/redrive_core.hpp"
 #include "actors/observe/audit.hpp"
@@ -76,13 +77,9 @@ private:
 guard_verdict judge_console_call(const user_rules& user, const guard_port& port,
                                  const std::string& subject, const std::string& body) {
   constexpr std::string_view inbox = "_INBOX.console.answer";
-  if (port.destinations_of(subject) != std::vector<std::string>{subject})
-    return {"the account maps " + go_quote(subject) + ", and the console follows no mapping"};
-  if (const permission_set* rules = user.permissions.get()) {
-    if (!rules->publishes(subject))
-      return {"needs the permission to publish to " + go_quote(subject)};
-    if (!rules->subscribes(inbox, {})) return {"needs the permission to subscribe to \"_INBOX.>\""};
-  }
+  std::string why = objection_to_mapping(port, subject);
+  if (why.empty()) why = missing_permission(user, subject, inbox);
+  if (!why.empty()) return {std::move(why)};
   return guard_message(user, port, {subject, inbox, {}, body});
 }
 
@@ -359,6 +356,26 @@ std::string console_error(int code, std::string_view description) {
   write_console_error(w, code, description);
   w.end_object();
   return out;
+}
+
+void queue_console_request(work_lane& lane, const console_caller& caller, const std::string& object,
+                           const std::function<result<std::string>()>& serve,
+                           const std::function<void(result<std::string>)>& done) {
+  const auto refuse = [caller, object, done] {
+    const error busy{errc::unavailable, "Too many console requests wait"};
+    caller.audit("console", object, busy.context);
+    done(busy);
+  };
+  const auto work = [serve, done, refuse, begin_by = steady_now() + console_timeout] {
+    if (steady_now() >= begin_by) return refuse();
+    done(serve());
+  };
+  const auto fail = [caller, object, done](const error&) {
+    caller.audit("console", object,
+                 observe::audit_result{audit_outcome::unknown, "see the server's log"});
+    done(error{errc::io_failed, "The request failed: see the server's log"});
+  };
+  if (!lane.try_run({{caller.user->account, {}, caller.identity}, work, fail})) refuse();
 }
 
 result<std::string> run_console(const command_session::parts& server, const console_caller& caller,

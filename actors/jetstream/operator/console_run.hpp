@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,7 @@
 #include "actors/jetstream/operator/console_request.hpp"
 #include "actors/observe/audit_details.hpp"
 #include "actors/session/node_context.hpp"
+#include "actors/workers/work_lane.hpp"
 
 namespace troupe::jetstream {
 
@@ -29,6 +31,12 @@ struct console_caller {
 
 /// In the shape of the API's errors.
 std::string console_error(int code, std::string_view description);
+
+/// Runs `serve` in the lane and passes its result to `done`. A request that cannot begin in time is
+/// refused, and audited under `object`.
+void queue_console_request(work_lane& lane, const console_caller& caller, const std::string& object,
+                           const std::function<result<std::string>()>& serve,
+                           const std::function<void(result<std::string>)>& done);
 
 /// The answer's JSON, which may be an error of the API. Errors: `io_failed` after silence, and
 /// `unavailable`.

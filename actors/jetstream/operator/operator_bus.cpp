@@ -119,23 +119,11 @@ result<void> operator_bus::adopt(int fd, account_lister accounts, const std::str
 
 void operator_bus::serve_console(const console_caller& caller, const console_request& request,
                                  const std::function<void(result<std::string>)>& done) {
-  const auto refuse = [caller, subject = request.subject, done] {
-    const error busy{errc::unavailable, "Too many console requests wait"};
-    caller.audit("console", subject, busy.context);
-    done(busy);
+  work_lane& lane = request.redrive ? console_redrives_ : console_calls_;
+  const auto work = [this, &lane, caller, request] {
+    return run_console(parts_, caller, request, lane.stopping());
   };
-  work_lane* const lane = request.redrive ? &console_redrives_ : &console_calls_;
-  const nanos begin_by = steady_now() + std::chrono::seconds(5);
-  const auto work = [this, lane, caller, request, done, refuse, begin_by] {
-    if (steady_now() >= begin_by) return refuse();
-    done(run_console(parts_, caller, request, lane->stopping()));
-  };
-  const auto fail = [caller, subject = request.subject, done](const error&) {
-    caller.audit("console", subject,
-                 observe::audit_result{observe::audit_outcome::unknown, "see the server's log"});
-    done(error{errc::io_failed, "The request failed: see the server's log"});
-  };
-  if (!lane->try_run({{caller.user->account, {}, caller.identity}, work, fail})) refuse();
+  queue_console_request(lane, caller, request.subject, work, done);
 }
 
 void operator_bus::stop() {
