@@ -1,13 +1,14 @@
 // The console's changes. Each asks in a dialog, which also shows the server's refusal.
 import { badge, button, el, facts, field, form, heading, note, toast, update } from "./dom.js";
-import { counted, moment, span } from "./format.js";
-import { call, deleteKey, header, redrive } from "./jetstream.js";
+import { bytes, counted, moment, shortKey, span, volume } from "./format.js";
+import { call, closeClient, deleteKey, get, header, publish, redrive, sequence, streamInfo } from "./jetstream.js";
 import { preview, visible } from "./payload.js";
 import { access, codeOf, ServerError, textOf } from "./session.js";
 
 /**
  * @import {Child} from "./dom.js"
  * @import {Message, Redriven} from "./jetstream.js"
+ * @typedef {{name: string, stream_name: string, paused?: boolean}} Target a consumer
  * @typedef {{values: Record<string, string>, show: (nodes: Child[]) => void, isOpen: () => boolean}} Run
  */
 
@@ -34,6 +35,7 @@ function ask(title, body, verb, style, run) {
   /** @param {Record<string, string>} values */
   async function submit(values) {
     accept.setAttribute("disabled", "");
+    output.querySelector(".failure")?.remove();
     update(cancel, ["Close"]);
     cancel.focus();
     try {
@@ -43,7 +45,12 @@ function ask(title, body, verb, style, run) {
         toast(done);
       }
     } catch (error) {
-      output.append(failure(error), [0, 504].includes(codeOf(error)) ? note("The change may have happened nevertheless.") : "");
+      const isInDoubt = [0, 504].includes(codeOf(error));
+      output.append(failure(error), isInDoubt ? note("The change may have happened nevertheless.") : "");
+      if (!isInDoubt) { // the user can correct the input
+        accept.removeAttribute("disabled");
+        update(cancel, ["Cancel"]);
+      }
       if (!dialog.open) toast(`${verb} failed: ${textOf(error)}`);
     }
     reload();
@@ -80,8 +87,8 @@ export const purgeButton = (stream, m) => isLiteral(m.subject) && button("Purge"
 
 const pausesMs = [300e3, 3600e3, 86400e3, 7 * 86400e3];
 
-/** @param {{name: string, stream_name: string, paused?: boolean}} consumer */
-export function pauseButton({ name, stream_name: stream, paused }) {
+/** @param {Target} consumer */
+function pauseButton({ name, stream_name: stream, paused }) {
   if (paused) {
     return button("Resume", () => ask(`Resume ${name} of ${stream}?`, [note("It delivers again at once.")], "Resume", "primary", async () => {
       await call("CONSUMER.PAUSE", [stream, name], {});
@@ -96,6 +103,98 @@ export function pauseButton({ name, stream_name: stream, paused }) {
     return `Paused ${name} until ${moment(until)}`;
   }));
 }
+
+/** Returns the first sequence to deliver, or 0 for the oldest one without an ack. @param {string} stream @param {Record<string, string>} values */
+async function rewindPoint(stream, { seq, time }) {
+  if (seq && time) throw new ServerError("give a sequence or a time, not both", 400);
+  if (!time) return sequence(seq || 0);
+  const first = await get(stream, { start_time: new Date(time).toISOString() });
+  if (!first) throw new ServerError(`${stream} has no message since then: choose an earlier time`, 404);
+  return sequence(first.seq);
+}
+
+/** @param {Target} consumer */
+const rewindButton = ({ name, stream_name: stream }) => button("Rewind", () => ask(`Rewind ${name} of ${stream}?`,
+  [note("It forgets its deliveries and acks, and starts again at this message. It skips earlier ones, even those without an ack, and a stream with interest or work queue retention may drop them."),
+    field("From sequence", { name: "seq", type: "number", min: 1 }), field("Or from time", { name: "time", type: "datetime-local", step: 1 }),
+    note("With neither, it starts at its oldest message without an ack. The deliver policies new and last allow only that, and the others nothing before their start.")], "Rewind", "danger", async ({ values }) => {
+    const seq = await rewindPoint(stream, values);
+    return `${name} now begins at message ${(await call("CONSUMER.RESET", [stream, name], seq ? { seq } : {})).reset_seq} of ${stream}`;
+  }));
+
+/** @param {Target} consumer */
+const deleteConsumerButton = ({ name, stream_name: stream }) => button("Delete", () => ask(`Delete the consumer ${name} of ${stream}?`,
+  [facts([["Account", access.user?.account], ["Stream", stream], ["Consumer", name]], ""),
+    note("Its position and its acks are lost. A stream with interest retention also drops the messages that only this consumer waits for. This cannot be undone.")],
+  "Delete", "danger", async () => {
+    await call("CONSUMER.DELETE", [stream, name]);
+    return `Deleted the consumer ${name}`;
+  }), "danger");
+
+/** @param {Target} consumer */
+export const consumerButtons = (consumer) => [pauseButton(consumer), rewindButton(consumer), deleteConsumerButton(consumer)];
+
+/** @param {string} stream @param {string} filter the subjects that the dialog begins with */
+export const purgeStreamButton = (stream, filter = ">") => button("Purge", () => {
+  const size = el("span", {}, "\u2026");
+  streamInfo(stream).then(({ state }) => volume(state.messages, state.bytes), () => "unknown").then((text) => update(size, [text]));
+  ask(`Purge ${stream}?`, [facts([["Account", access.user?.account], ["Holds", size]], ""),
+    field("Only this subject, with * and >", { name: "filter", value: filter === ">" ? "" : filter }), field("Keep the newest", { name: "keep", type: "number", min: 1 }),
+    note("With neither, all messages are removed. No consumer gets them afterwards. This cannot be undone.")], "Purge", "danger", async ({ values }) => {
+    const request = { filter: values.filter.trim() || undefined, keep: values.keep ? sequence(values.keep) : undefined };
+    return `Purged ${counted((await call("STREAM.PURGE", [stream], request)).purged, "message")} of ${stream}`;
+  });
+}, "danger");
+
+/** With its JSON and base64, such a message fits into the 64 KiB of a request. */
+const maxPublishBytes = 32 * 1024;
+
+/** @param {string} text a header on each line @returns {Record<string, string>} */
+function parseHeaders(text) {
+  const headers = text.split("\n").filter((line) => line.trim()).map((line, i) => {
+    const colon = line.indexOf(":");
+    if (colon < 0) throw new ServerError(`header ${i + 1} lacks a colon: write "Name: value"`, 400);
+    return [line.slice(0, colon).trim(), line.slice(colon + 1).trim()];
+  });
+  if (new Set(headers.map(([name]) => name)).size < headers.length) throw new ServerError("the console sends each header only once: remove the repeat", 400);
+  return Object.fromEntries(headers);
+}
+
+/** @param {Run} run */
+async function publishAsTyped({ values }) {
+  if (new Blob([values.headers, values.payload]).size > maxPublishBytes) {
+    throw new ServerError(`the console publishes up to ${bytes(maxPublishBytes)}: use a NATS client`, 413);
+  }
+  const subject = values.subject.trim();
+  const sent = await publish(subject, parseHeaders(values.headers), values.payload, values.mode === "stream");
+  if (sent.stream) return `${sent.duplicate ? "A duplicate of" : "Stored as"} message ${sent.seq} of ${sent.stream}`;
+  if (!sent.subject) return `A mapping of ${subject} has dropped the message`;
+  return `Published to ${sent.subject}${sent.received ? "" : ", where nobody listens"}`;
+}
+
+/** @param {string} label @param {string} name @param {number} rows */
+const textField = (label, name, rows) => el("label", {}, label, el("textarea", { name, rows, autocapitalize: "off", spellcheck: "false" }));
+
+/** @param {string[]} [subjects] of the stream that is in view */
+export const publishButton = (subjects) => button("Publish", () => ask(`Publish in ${shortKey(access.user?.account ?? "")}`,
+  [field("Subject", { name: "subject", required: "", value: subjects?.find(isLiteral), placeholder: subjects?.join(", ") }),
+    textField("Headers, as Name: value on each line", "headers", 2), textField("Payload", "payload", 6),
+    el("label", {}, "Confirmation", el("select", { name: "mode" }, el("option", { value: "core" }, "None"),
+      el("option", { value: "stream", selected: subjects && "" }, "Wait until a stream has stored it"))),
+    note("Subscribers get it like any message of yours. It cannot be taken back.")], "Publish", "primary", publishAsTyped));
+
+/**
+ * Closes a client of any server. Without a login there is no button.
+ * @param {{server_id: string, server_name: string, cid: number, name?: string}} client
+ */
+export const closeClientButton = ({ server_id: serverId, server_name: server, cid, name }) => access.user !== undefined
+  && button("Close client", () => ask(`Close connection ${cid} of ${shortKey(server)}?`,
+    [facts([["Name", name && visible(name)], ["Server", shortKey(server)], ["Connection", cid]], ""),
+      note("Messages that wait for it are lost. Most clients reconnect at once. This needs a user of the system account who may send KICK.")],
+    "Close client", "danger", async () => {
+      await closeClient(serverId, cid);
+      return `Closed connection ${cid} of ${shortKey(server)}`;
+    }), "danger");
 
 const mostFailures = 20;
 

@@ -1,5 +1,5 @@
 // The views of one stream or bucket, and of one consumer.
-import { pauseButton } from "./actions.js";
+import { consumerButtons, publishButton, purgeStreamButton } from "./actions.js";
 import * as api from "./api.js";
 import { chartSection } from "./chart.js";
 import * as columns from "./columns.js";
@@ -73,7 +73,7 @@ function streamFacts(s, config, state, now) {
     ["Subjects", kind === "stream" && config.subjects?.join(", ")], ["On this server", s.config || s.offline ? (s.offline ?? s.cluster?.raft_group) && columns.streamState(s) : "no replica"],
     ["Keys", kind === "key-value" && `${whole(state.num_subjects ?? 0)}, with deleted ones; history ${config.max_msgs_per_subject}`],
     ["Storage", `${config.storage}, retention by ${config.retention}`], ["Limits", limits ? `${limits}; discards ${config.discard} messages` : "none"],
-    ["Holds", volume(state.messages, state.bytes)], ["Takes", s.rate !== undefined && perSecond(s.rate)],
+    ["Holds", volume(state.messages, state.bytes)], ["Messages in", s.rate !== undefined && perSecond(s.rate)],
     ["Lost", state.lost && badge(`${whole(state.lost.msgs?.length ?? 0)} messages`, "critical")],
     ["Sequences", `${whole(state.first_seq)} to ${whole(state.last_seq)}`],
     ["Last message", state.messages > 0 && `${moment(state.last_ts)} (${ago(state.last_ts, now)})`], ["To see them", copyable(`${view} ${word(name)}`)],
@@ -89,7 +89,9 @@ export async function stream(place) {
   const here = all.find((one) => one.name === name) ?? (leader?.server.state === "ok" ? { account: acc, name } : undefined);
   const asset = api.assetOf(here ?? { name });
   const report = leader?.report;
-  const top = [heading(`${asset.kind === "stream" ? "Stream" : "Bucket"} ${asset.name}`),
+  const subjects = (report?.stream?.config ?? here?.config ?? here?.placed)?.subjects;
+  const buttons = here && actsIn(acc) ? [asset.kind === "stream" && publishButton(subjects), purgeStreamButton(name)] : [];
+  const top = [el("div", { class: "heading" }, heading(`${asset.kind === "stream" ? "Stream" : "Bucket"} ${asset.name}`), ...buttons),
     problemsOf(status, (p) => p.account === acc && p.stream === name, report?.problems), sourceNote(leader, status)];
   const pauseMs = streamsPause(status) + all.length + backlogs.consumers.length;
   if (!here) return { nodes: [...top, note("This server has no such stream.")], pauseMs };
@@ -131,25 +133,27 @@ function consumerFacts(page, row, now) {
     ["Its letters", fates.flatMap(([fate, n]) => (n ? [`${whole(n)} ${fate}`] : [])).join(", ")], ["Order by", config.metadata?.["troupe.order_by"]],
     ["Held by keys", page.held_keys && `${counted(page.held_messages ?? 0, "message")} behind ${counted(page.held_keys, "key")}`],
     ["To see the oldest", oldest && (actsIn(acc) ? link(`Message ${oldest.seq}`, "message", { acc, stream: c.stream_name, seq: oldest.seq })
-      : copyable(`nats stream get ${word(c.stream_name)} ${oldest.seq}`))]]);
+      : copyable(`nats stream get ${word(c.stream_name)} ${oldest.seq}`))],
+    ["To change it", access.login && !actsIn(acc) && `log in to the account ${acc}`]]);
 }
 
 /** @type {Load} */
 export async function consumer(place) {
-  const { params: { acc = "$G", stream: of, name }, status } = place;
+  const { params: { acc = "$G", stream: of = "", name = "" }, status } = place;
   const leader = await api.fromLeader({ acc, stream: of, consumer: name });
   const report = leader?.report;
   const concerns = (/** @type {api.Problem} */ p) => p.account === acc && p.stream === of && p.consumer === name;
-  const top = [heading(`Consumer ${name}`), problemsOf(status, concerns, report?.problems), sourceNote(leader, status)];
+  const page = report?.consumer ? /** @type {api.ConsumerPage} */ (report) : leader && await api.consumer({ acc, stream: of, name });
+  const buttons = leader && actsIn(acc) ? consumerButtons({ name, stream_name: of, paused: page?.consumer.paused }) : [];
+  const top = [el("div", { class: "heading" }, heading(`Consumer ${name}`), ...buttons), problemsOf(status, concerns, report?.problems), sourceNote(leader, status)];
   if (!leader) return { nodes: [...top, note("There is no such consumer.")] };
-  const page = report?.consumer ? /** @type {api.ConsumerPage} */ (report) : await api.consumer({ acc, stream: of, name });
   if (!page) return { nodes: [...top, note("This server has no figures for it.")] };
   const c = page.consumer;
   const row = api.consumerRow({ ...api.backlogOf(c, acc), server: leader.server.name || "no server", stale: leader.server.state === "stale",
     trouble: (report ?? status).problems.find(concerns)?.kind }, status);
   const samples = [...page.samples, { time: Date.parse(c.ts), num_pending: c.num_pending, num_ack_pending: c.num_ack_pending }];
   return {
-    nodes: [...top, el("div", { class: "heading" }, heading("State"), actsIn(acc) && pauseButton(c)), consumerFacts(page, row, status.now), configuration(c.config),
+    nodes: [...top, heading("State"), consumerFacts(page, row, status.now), configuration(c.config),
       ...(page.keys ? [heading("Oldest and busiest keys"), table(columns.heldKeys, page.keys)] : []),
       page.leads && chartSection(place, "Lag", lagCharts, samples)],
   };

@@ -1,5 +1,5 @@
 // The console's frame, and its lists of streams and consumers. It reads no monitoring page, so it needs no `monitor`.
-import { failure, pauseButton, reload } from "./actions.js";
+import { consumerButtons, failure, publishButton, reload } from "./actions.js";
 import { assetOf, backlogOf } from "./api.js";
 import * as columns from "./columns.js";
 import { button, chip, el, field, form, heading, link, note, withQuery } from "./dom.js";
@@ -47,7 +47,7 @@ export async function framed({ view, params: { acc, stream } }, controls, load) 
     chip("Its consumers", "stream-consumers", inStream(stream), view === "stream-consumers"),
     mayMonitor() && chip("State", "stream", { acc: account, name: stream }, false)] : [];
   return [el("div", { class: "heading" }, heading(stream ? `${kind === "stream" ? "Stream" : "Bucket"} ${name}` : `Streams and buckets of ${account}`),
-    ...tabs, button("Refresh", () => checkAccess().then(reload, reload))), ...controls, ...await load().catch((error) => [failure(error)])];
+    ...tabs, !stream && publishButton(), button("Refresh", () => checkAccess().then(reload, reload))), ...controls, ...await load().catch((error) => [failure(error)])];
 }
 
 /** @param {number} n */
@@ -82,8 +82,8 @@ export const consumers = (address) => framed(address, [], async () => {
   const { rows, unlisted } = await list("CONSUMER", [address.params.stream ?? ""]);
   /** @type {Column<Backlog>[]} */
   const shown = [{ ...columns.consumers[0], to: mayMonitor() ? columns.consumers[0].to : undefined },
-    { title: "Action", value: () => "", control: pauseButton },
-    ...pick(columns.consumers, "Unprocessed", "State", "Filter", "Awaiting ack", "Redelivered"),
+    ...pick(columns.consumers, "Unprocessed"), { title: "Action", value: () => "", control: (c) => el("span", { class: "actions" }, ...consumerButtons(c)) },
+    ...pick(columns.consumers, "State", "Filter", "Awaiting ack", "Redelivered"),
     { title: "Dead letters", value: (c) => c.dead_letter, to: (c) => ["console", { acc: c.account, subject: c.dead_letter }] }];
   return [...listing(shown, rows.map((c) => backlogOf(c, access.user?.account ?? "")), address), unlistedNote(unlisted)];
 });

@@ -1,7 +1,8 @@
 // The views of one client, account, subject or link: its problems, its facts with whole keys, and what belongs to it.
+import { closeClientButton } from "./actions.js";
 import * as api from "./api.js";
 import * as columns from "./columns.js";
-import { accountLink, badge, copyable, facts, heading, link, note } from "./dom.js";
+import { accountLink, badge, copyable, el, facts, heading, link, note } from "./dom.js";
 import { bytes, moment, shortKey, volume, whole } from "./format.js";
 import { missingClients, streamsPause } from "./lists.js";
 import { dashboardLink, problemsOf } from "./problems.js";
@@ -17,10 +18,11 @@ export async function connection(place) {
   const { rows: [c], missing } = cid > 0 ? await api.connections(place.status, { cid, server, state: "any", subs: "detail" }) : { rows: [], missing: [] };
   if (missing.length > 0) return { nodes: [...top, missingClients(missing)] };
   if (!c) return { nodes: [...top, note("No such client: it is a part of the server, or it closed too long ago.")] };
+  const { server_id, server_name } = place.status;
   const acc = c.account ?? "$G";
   const subs = (c.subscriptions_list_detail ?? []).map((s) => ({ ...s, account: acc }));
   return {
-    nodes: [...top, heading("Client"), facts([
+    nodes: [...top, el("div", { class: "heading" }, heading("Client"), !c.stop && closeClientButton({ server_id, server_name, cid, name: c.name })), facts([
       ["State", c.stop ? `closed at ${moment(c.stop)}: ${c.reason}` : badge("open", "ok")],
       ["Name", copyable(c.name)], ["MQTT client id", copyable(c.mqtt_client)], ["Library", [c.lang, c.version].join(" ").trim()], ["Address", copyable(`${c.ip}:${c.port}`)],
       ["Server", c.server_name], ["Transport", c.type + (c.tls_version ? `, TLS ${c.tls_version}` : "")],

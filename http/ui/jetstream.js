@@ -1,5 +1,5 @@
-// The JetStream API with the user's rights. Each call is a line in the audit log, so no view polls it.
-import { headersOf } from "./payload.js";
+// The JetStream API and the console's other requests, with the user's rights. Each call is a line in the audit log, so no view polls it.
+import { encode, headersOf } from "./payload.js";
 import { access, send, ServerError } from "./session.js";
 
 /**
@@ -32,6 +32,21 @@ export async function call(verb, names, body) {
 
 /** It fails if the key has a later revision. @param {Message} m */
 export const deleteKey = (m) => perform({ delete_key: { subject: m.subject, revision: m.seq } });
+
+/**
+ * @param {string} subject @param {Record<string, string>} headers @param {string} text @param {boolean} jetstream waits for a PubAck
+ * @returns {Promise<{subject: string, received: boolean, stream?: string, seq?: number, duplicate?: boolean}>} `subject` is the mapped one
+ */
+export const publish = (subject, headers, text, jetstream) => perform({ publish: { subject, headers, data: encode(text), jetstream } });
+
+/** @param {string} serverId @param {number} cid */
+export const closeClient = (serverId, cid) => perform({ close_client: { server_id: serverId, cid } });
+
+/** A number beyond 2^53 would be rounded to that of another message. @param {string | number} given */
+export function sequence(given) {
+  if (!/^\d+$/.test(String(given)) || !Number.isSafeInteger(Number(given))) throw new ServerError(`${given} is not a sequence that the console can handle`, 400);
+  return Number(given);
+}
 
 /** @param {"STREAM" | "CONSUMER"} kind @param {string[]} names @param {object} query */
 export async function list(kind, names, query = {}) {

@@ -1,9 +1,9 @@
 // The console's views of messages, dead letters and keys. They use gets, so they take no job from a consumer.
-import { deleteButton, deleteKeyButton, isLetter, isLiteral, purgeButton, redriveAllButton, redriveButton } from "./actions.js";
+import { deleteButton, deleteKeyButton, isLetter, isLiteral, publishButton, purgeButton, purgeStreamButton, redriveAllButton, redriveButton } from "./actions.js";
 import { finder, framed, inStream, isBucket, keyOf } from "./console.js";
 import { badge, button, byId, chip, el, facts, field, heading, link, note, update } from "./dom.js";
 import { bytes, moment, volume, whole } from "./format.js";
-import { get, header, messagesPerPage, newestFirst, oldestFirst, readable, streamInfo } from "./jetstream.js";
+import { get, header, messagesPerPage, newestFirst, oldestFirst, readable, sequence, streamInfo } from "./jetstream.js";
 import { asHex, asJson, asText, decode, isBinary, preview, sizeOf, visible } from "./payload.js";
 import { offsetOf, pager, table } from "./table.js";
 
@@ -28,12 +28,6 @@ function grantChips(address) {
   const granted = readable(stream).filter((one) => keyOf(one) !== ">");
   return granted.length > 0 && el("p", { class: "chips note" }, "You may read",
     ...granted.map((one) => chip(keyOf(one), address.view, inStream(stream, { filter: one }), one === filter)));
-}
-
-/** A number beyond 2^53 would be rounded to that of another message. @param {string | number} given */
-function sequence(given) {
-  if (!/^\d+$/.test(String(given)) || !Number.isSafeInteger(Number(given))) throw new Error(`${given} is not a sequence that the console can handle`);
-  return Number(given);
 }
 
 /** @param {Message} m @param {string} name */
@@ -83,11 +77,12 @@ export function messages(address) {
     field("Subject, with * and >", { name: "filter", value: filter }), field("From sequence", { name: "from", type: "number", min: 1, value: from }),
     field("Or from time", { name: "time", type: "datetime-local", step: 1, value: time }));
   return framed(address, [search, grantChips(address)], async () => {
-    const { state } = await streamInfo(stream);
+    const { state, config } = await streamInfo(stream);
     const { rows, next } = await pageAt(address, sequence(state.last_seq));
     const hasLetters = rows.some(isLetter);
     return [el("p", { class: "chips" }, chip("Newest first", "messages", inStream(stream, { filter }), order !== "oldest"),
-      chip("Oldest first", "messages", inStream(stream, { filter, order: "oldest" }), order === "oldest"), hasLetters && redriveAllButton(stream, filter)),
+      chip("Oldest first", "messages", inStream(stream, { filter, order: "oldest" }), order === "oldest"), hasLetters && redriveAllButton(stream, filter),
+      !isBucket(stream) && publishButton(config.subjects), !isBucket(stream) && purgeStreamButton(stream, filter)),
     table(messageColumns(stream, filter, hasLetters), rows, address),
     note(`The whole stream holds ${volume(state.messages, state.bytes)}. `, next > 0 && chip("Next", "messages", inStream(stream, { filter, order, from: next }), false))];
   });

@@ -6,6 +6,9 @@ const mostIndents = 20;
 export const decode = (encoded, most = Infinity) =>
   Uint8Array.from(atob(encoded.slice(0, 4 * Math.ceil(most / 3))).slice(0, most), (c) => c.charCodeAt(0));
 
+/** Returns the text's UTF-8 in base64. @param {string} text */
+export const encode = (text) => btoa(Array.from(new TextEncoder().encode(text), (n) => String.fromCharCode(n)).join(""));
+
 /** @param {string} encoded base64 */
 export const sizeOf = (encoded) => (encoded.length / 4) * 3 - (encoded.endsWith("==") ? 2 : Number(encoded.endsWith("=")));
 

@@ -58,12 +58,12 @@ class ConsolePageCase(WireCase):
         config = {"durable_name": "C", "ack_policy": "explicit", **config}
         self.assertNotIn("error", self.a.api("CONSUMER.CREATE.S.C", {"stream_name": "S", "config": config}))
 
-    def log_in(self, user: str, view: str = "") -> None:
+    def log_in(self, user: str, view: str = "", account: str = "SHOP") -> None:
         self.page.value("location.protocol === 'http:' && sessionStorage.clear()")
         self.page.open("about:blank")
         self.page.open(f"{self.url}#{view}")
         self.page.submit(user=user, password="p")
-        self.page.shows("#user", user, "SHOP")
+        self.page.shows("#user", user, account)
 
     def go(self, view: str) -> None:
         self.page.value(f"location.hash = {json.dumps(view)}")
