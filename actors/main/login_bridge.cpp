@@ -64,7 +64,7 @@ void begin_console_request(const node& server, const jetstream::console_caller& 
   if (policy->info.tls_verify && !request->publish
       && !may_monitor(*caller.user, policy->system_account)) {
     const std::string_view why = "needs a role with monitor, since clients need a certificate";
-    caller.audit("console", request->subject, why);
+    caller.audit(request->close_client ? "console.client.close" : "console", request->subject, why);
     return done(jetstream::console_error(403, why));
   }
   server.serve_console(caller, *request, done);

@@ -165,7 +165,8 @@ bool internal_client::publish(account& to, const internal_publish& out) {
   m.producer = {home().index(), id_};
   m.origin = this;
   shard_actor& shard = to.shard(home().index());
-  const bool delivered = out.is_private ? shard.publish_private(m) : shard.publish(m, nullptr);
+  const bool delivered =
+      out.is_private ? shard.publish_private(m, out.from) : shard.publish(m, out.from);
   home().run_early_flushes();
   return delivered;
 }

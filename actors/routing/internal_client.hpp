@@ -69,6 +69,8 @@ struct internal_publish {
   std::string_view body;
   /// The subject may be private (`private_subject.hpp`). Never for one that a client has chosen.
   bool is_private = false;
+  /// In whose name it asks the services of other accounts. It must outlive the reactor's turn.
+  producer* from = nullptr;
 };
 
 class internal_client final : public pinned<internal_handle::base>, public subscriber {

@@ -34,6 +34,7 @@ inline constexpr auto lane_table = std::to_array<lane_spec>({
     {"migration", "a migration", 1, 1, 60},
     {"command", "an operator's command", 8, 8, 60},
     {"console", "a console request", 8, 64, 60},
+    {"console-kick", "the closing of a client from the console", 2, 16, 60},
     {"redrive", "a redrive from the console", 2, 4, 60},
     {"login", "a client's login", 1, 4096, 30},                // for each reactor
     {"handshake", "a client's TLS handshake", 1, 1 << 20, 10}, // likewise

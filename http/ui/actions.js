@@ -107,6 +107,10 @@ function pauseButton({ name, stream_name: stream, paused }) {
 /** Returns the first sequence to deliver, or 0 for the oldest one without an ack. @param {string} stream @param {Record<string, string>} values */
 async function rewindPoint(stream, { seq, time }) {
   if (seq && time) throw new ServerError("give a sequence or a time, not both", 400);
+  if (seq) {
+    const { last_seq: last } = (await streamInfo(stream)).state;
+    if (sequence(seq) > last + 1) throw new ServerError(`${stream} ends at message ${last}, so the consumer would skip future ones`, 400);
+  }
   if (!time) return sequence(seq || 0);
   const first = await get(stream, { start_time: new Date(time).toISOString() });
   if (!first) throw new ServerError(`${stream} has no message since then: choose an earlier time`, 404);

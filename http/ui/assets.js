@@ -90,7 +90,7 @@ export async function stream(place) {
   const asset = api.assetOf(here ?? { name });
   const report = leader?.report;
   const subjects = (report?.stream?.config ?? here?.config ?? here?.placed)?.subjects;
-  const buttons = here && actsIn(acc) ? [asset.kind === "stream" && publishButton(subjects), purgeStreamButton(name)] : [];
+  const buttons = here && actsIn(acc) && asset.kind === "stream" ? [publishButton(subjects), purgeStreamButton(name)] : [];
   const top = [el("div", { class: "heading" }, heading(`${asset.kind === "stream" ? "Stream" : "Bucket"} ${asset.name}`), ...buttons),
     problemsOf(status, (p) => p.account === acc && p.stream === name, report?.problems), sourceNote(leader, status)];
   const pauseMs = streamsPause(status) + all.length + backlogs.consumers.length;

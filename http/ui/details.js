@@ -18,7 +18,7 @@ export async function connection(place) {
   const { rows: [c], missing } = cid > 0 ? await api.connections(place.status, { cid, server, state: "any", subs: "detail" }) : { rows: [], missing: [] };
   if (missing.length > 0) return { nodes: [...top, missingClients(missing)] };
   if (!c) return { nodes: [...top, note("No such client: it is a part of the server, or it closed too long ago.")] };
-  const { server_id, server_name } = place.status;
+  const { server_id, server_name } = { ...place.status, ...c };
   const acc = c.account ?? "$G";
   const subs = (c.subscriptions_list_detail ?? []).map((s) => ({ ...s, account: acc }));
   return {

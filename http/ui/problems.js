@@ -7,8 +7,26 @@ import { duration, moment, shortKey, whole } from "./format.js";
 /** Further cards are folded, so that they do not push the figures off the screen. */
 const mostUnfolded = matchMedia("(max-width: 44rem)").matches ? 1 : 3;
 
-/** As many as there are cards. @param {Status} status */
-export const problemCount = ({ cluster_status: { problems, unlisted } }) => problems.length + unlisted;
+/**
+ * The cluster's list has ten causes of each kind. This adds what it has left out of this server's own problems and of a leader's.
+ * @param {Status} status @param {(p: Problem) => boolean} concerns @param {Problem[]} ofLeader
+ */
+function causesOf(status, concerns = () => true, ofLeader = []) {
+  const causes = status.cluster_status.problems.filter((one) => [one, ...one.also].some(concerns));
+  const isPartOf = (/** @type {Cause} */ cause, /** @type {Problem} */ p) =>
+    [cause, ...cause.also].some((one) => one.kind === p.kind && (cause.also_unlisted || (one.title === p.title && one.account === p.account)));
+  for (const p of [...status.problems.map((own) => ({ ...own, server: status.server_name })).filter(concerns), ...ofLeader]) {
+    if (causes.some((one) => isPartOf(one, p))) continue;
+    const stalled = causes.findIndex((one) => p.kind === "consumer_lagging" && one.kind === "consumer_stalled"
+      && one.account === p.account && one.stream === p.stream && one.consumer === p.consumer);
+    if (stalled >= 0) causes[stalled] = { ...causes[stalled], also: [p] };
+    else causes.push({ ...p, also: [] });
+  }
+  return causes;
+}
+
+/** As many as there are cards, and those that are not listed. @param {Status} status */
+export const problemCount = (status) => Math.max(causesOf(status).length, status.cluster_status.problems.length + status.cluster_status.unlisted);
 
 /** Plain text if that server has told no address. @param {string} text @param {Status} status @param {string} server */
 export function dashboardLink(text, status, server, hash = "") {
@@ -72,10 +90,11 @@ function allClear({ cluster_status: { servers, unheard } }) {
 
 /** @param {Status} status */
 export function allProblems(status) {
-  const { problems, unlisted, unheard, under_way: work } = status.cluster_status;
+  const { unheard, under_way: work } = status.cluster_status;
+  const problems = causesOf(status);
   return el("section", { id: "problems", "aria-label": "Problems" },
     status.lame_duck && banner("warning", "The server is in lame duck mode", "It takes no new clients and will stop."),
-    ...cardsOf(status, problems, unlisted),
+    ...cardsOf(status, problems, problemCount(status) - problems.length),
     unheard && banner("warning", `No answer from ${unheard.map(shortKey).join(", ")}`,
       status.system_account ? "Problems and clients there are not listed." : "Without a system account, only this server's problems and clients are listed."),
     ...work.filter((one) => one.kind !== "lame_duck" || one.server !== status.server_name).map(workCard),
@@ -85,19 +104,6 @@ export function allProblems(status) {
       ...status.resolved.map((p) => card(status, { ...p, also: [] }, true))));
 }
 
-/** `ofLeader` adds those of a server beyond the cluster, or beyond the list. @param {Status} status @param {(p: Problem) => boolean} concerns @param {Problem[]} ofLeader */
-export function problemsOf(status, concerns, ofLeader = []) {
-  const causes = status.cluster_status.problems.filter((one) => [one, ...one.also].some(concerns));
-  const known = causes.flatMap((one) => [one, ...one.also]);
-  const own = status.problems.map((p) => ({ ...p, server: status.server_name })).filter(concerns);
-  /** @type {Cause[]} */
-  const further = [];
-  for (const p of [...own, ...ofLeader]) {
-    if (known.some((one) => one.kind === p.kind && one.title === p.title)) continue;
-    known.push(p);
-    const stalled = p.kind === "consumer_lagging" && further.find((one) => one.kind === "consumer_stalled" && one.stream === p.stream && one.consumer === p.consumer);
-    if (stalled) stalled.also.push(p);
-    else further.push({ ...p, also: [] });
-  }
-  return el("section", { id: "problems", "aria-label": "Problems" }, ...cardsOf(status, [...causes, ...further], 0));
-}
+/** @param {Status} status @param {(p: Problem) => boolean} concerns @param {Problem[]} ofLeader */
+export const problemsOf = (status, concerns, ofLeader = []) =>
+  el("section", { id: "problems", "aria-label": "Problems" }, ...cardsOf(status, causesOf(status, concerns, ofLeader), 0));

@@ -1,6 +1,9 @@
 """The console's publishes, its changes of streams and consumers, and the closing of clients, at `/ui/request`."""
 
 import base64
+import json
+import re
+import select
 import signal
 
 from harness import Server, pub, wait_until
@@ -108,7 +111,8 @@ class OneNode(LoginCase):
         spy = self.listener(s)
         here = address_of(spy)
         headers = ({"A": "s3cr3t\r\nNats-Rollup: all"}, {"A\r\nB": ""}, {"A:": ""}, {"": ""}, {"A": 1}, ["A"], "A: b", None, {"Nats-Rollup": "all"},
-                   {"Nats-Trace-Dest": "x"}, {"Nats-Request-Info": "{}"}, {"Troupe-Dead-Subject": "x"}, {"Troupe-Scope": "x"})
+                   {"Nats-Trace-Dest": "x"}, {"Nats-Request-Info": "{}"}, {"Troupe-Dead-Subject": "x"}, {"Troupe-Scope": "x"},
+                   {"nats-request-info": "{}"}, {"Nats-Batch-Id": "x"}, {"Nmqtt-Pub": "1"})
         addresses = ({**here, "server_id": "PING"}, {**here, "server_id": "*"}, {**here, "cid": 0}, {**here, "cid": "1"}, {**here, "all": True}, {}, 1)
         for body in (*(publication(one) for one in ("", "a b", "a\r\nPUB", "a..b", "a.*", ">", "x" * 1025)),
                      *(publication("s.a", headers=one) for one in headers), publication("s.a", reply="x"), publication("s.a", jetstream="yes"),
@@ -154,12 +158,30 @@ class OneNode(LoginCase):
         self.assertEqual(close(s, "sys", address_of(spy)), {"success": True})
         spy.expect_closed()
 
-    def test_a_server_stops_while_a_publish_waits_for_its_stream(self):
+    def test_a_service_of_another_account_learns_who_publishes(self):
+        s = self.node(CONFIG.replace("exports: [", 'exports: [{service: svc}, ').replace("imports: [", "imports: [{service: {account: A, subject: svc}, share: true}, "))
+        service = self.listener(s, "svc")
+        publish(s, "other", "svc")
+        told = json.loads(re.search(rb"Nats-Request-Info: (.*)\r\n", service.read_op())[1])
+        self.assertEqual((told["acc"], told["user"], told["host"]), ("B", "other", "127.0.0.1"))
+
+    def test_waiting_publishes_do_not_delay_a_close(self):
+        s = self.node(CONFIG)
+        spy = self.listener(s)
+        waiting = [begin(s, "/ui/request", basic("app"), publication("s.a", jetstream=True)) for _ in range(24)]
+        for one in waiting:
+            self.addCleanup(one.close)
+        spy.read_op()
+        self.assertEqual(close(s, "sys", address_of(spy)), {"success": True})
+        self.assertEqual(select.select([one.sock for one in waiting], [], [], 0)[0], [])
+
+    def test_a_server_stops_cleanly_while_a_publish_waits_for_its_stream(self):
         with Server("-sd", self.folder(), config=CONFIG, monitor=True) as s:
             spy = self.listener(s)
             waiting = begin(s, "/ui/request", basic("app"), publication("s.a", jetstream=True))
             self.addCleanup(waiting.close)
             self.assertIn(b" _INBOX.", spy.read_op())
+        self.assertNotIn("[ERR]", s.log())
 
 
 @troupe_only

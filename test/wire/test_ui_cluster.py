@@ -1,4 +1,4 @@
-"""One node's dashboard finds and mends faults on the others. The screenshots are ui-cluster-*.png."""
+"""One node's dashboard shows the clients and the silence of the others. The screenshots are ui-cluster-*.png."""
 
 import signal
 import tempfile
@@ -8,13 +8,11 @@ from harness import pub, wait_until
 from harness.console_page import ADMIN, ConsolePageCase, shop
 from harness.jetstream_cluster import JetStreamCluster
 
-SYSTEM = "} , SYS { users: [{user: root, password: p}] } }\nsystem_account: SYS\n"
-
 
 class Cluster(ConsolePageCase):
     def setUp(self):
         super().setUp()
-        config = shop('open_to: ["127.0.0.1/32"]').rstrip().removesuffix("} }") + SYSTEM
+        config = shop('open_to: ["127.0.0.1/32"]')
         self.cluster = JetStreamCluster(self.enterContext(tempfile.TemporaryDirectory()), [config] * 3)
         self.addCleanup(self.cluster.kill)
         self.cluster.start()
@@ -24,7 +22,7 @@ class Cluster(ConsolePageCase):
         page, there = self.page, self.cluster.nodes[2].server
         billing = self.client(there, name="billing", **ADMIN)
         billing.send("SUB invoices.new 1\r\n").fence()
-        self.log_in("olga")
+        page.open(self.url)
         page.shows("#problems", "No problems in the cluster")
         page.shows("#tile-connections b", "2")
         wait_until(lambda: billing.send(pub("x", "y") * 10).fence() and page.value(

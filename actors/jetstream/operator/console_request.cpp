@@ -14,6 +14,7 @@
 #include "protocol/json/value.hpp"
 #include "protocol/line_word.hpp"
 #include "protocol/subject/subject.hpp"
+#include "protocol/text.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -67,6 +68,17 @@ result<console_request> parse_key_deletion(const json_value& object) {
   return console_request{.subject = subject, .revision = revision};
 }
 
+/// Such headers purge, schedule, trace, begin a batch, or speak for the server. A service may read
+/// them in any letter case.
+bool is_order_to_server(std::string_view name) {
+  const std::string lower = lower_case(name);
+  for (const std::string_view prefix : {"troupe-", "nmqtt-", "nats-batch-"})
+    if (lower.starts_with(prefix)) return true;
+  return lower.starts_with("nats-")
+         && !(name.starts_with("Nats-")
+              && are_plain_headers(header_builder().add(name, "").finish()));
+}
+
 /// No error quotes a value, which may be a secret.
 result<std::string> parse_console_headers(const json_value& object) {
   if (!object.exists() || !object.json().starts_with('{')) return bad_console_member("headers");
@@ -83,9 +95,7 @@ result<std::string> parse_console_headers(const json_value& object) {
       return refuse(" needs a name of printable ASCII, without blanks or colons");
     if (!given.is_text() || std::ranges::any_of(given.text(), is_control))
       return refuse(" needs one line of text as its value");
-    // Such headers purge, schedule, trace, or speak for the server.
-    if (name.starts_with("Troupe-") || !are_plain_headers(header_builder().add(name, "").finish()))
-      return refuse(" is an order to the server: use a NATS client");
+    if (is_order_to_server(name)) return refuse(" is an order to the server: use a NATS client");
     block.add(name, given.text());
   }
   return members.empty() ? std::string() : block.finish();

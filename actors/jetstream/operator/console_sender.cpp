@@ -34,6 +34,39 @@ struct console_dispatch {
   bus_inbox sent{}, answers{max_answer_bytes};
 };
 
+/// Tells a service of another account who publishes, as a connection does. A shard keeps its
+/// address until the end of the turn, so there is one for all time, and it describes the user of
+/// the publish that runs on the calling thread.
+class console_requester final : public routing::producer {
+public:
+  static bool publish(const console_dispatch& d, routing::internal_client& client) {
+    static console_requester requester;
+    current_ = &d;
+    const bus_message& m = d.message;
+    return client.publish(*d.account, {m.subject, m.reply, m.headers, m.body, false, &requester});
+  }
+
+  routing::requester_text describe_requester(const routing::requester_view& how) const override {
+    const console_caller& caller = current_->caller;
+    std::string out;
+    json_writer w(out);
+    w.begin_object();
+    if (how.detailed) w.member("host", caller.address);
+    w.member("acc", current_->account->name());
+    w.member_if("svc", how.service);
+    if (how.detailed) w.member_if("user", caller.name);
+    if (how.detailed || how.server) w.member("server", caller.node->policy()->info.server_name);
+    if (how.detailed) w.member("kind", "Client");
+    w.end_object();
+    return {std::move(out)};
+  }
+
+  void pause_for_link(reactor_index) override {} // it has nothing more to send
+
+private:
+  static inline thread_local const console_dispatch* current_ = nullptr;
+};
+
 /// Maps the subject of a publish, and judges the message as the user's connection would.
 std::string map_and_judge(console_dispatch& d, routing::shard_actor& shard) {
   shard.use(d.account->links());
@@ -57,7 +90,7 @@ void send_on_reactor(const std::shared_ptr<console_dispatch>& d, routing::intern
       d->subscription = client.subscribe(d->account, m.reply, {}, [d](const auto& answer) {
         d->answers.add({{}, {}, std::string(answer.headers()), std::string(answer.body())});
       });
-    d->is_taken = client.publish(*d->account, {m.subject, m.reply, m.headers, m.body});
+    d->is_taken = console_requester::publish(*d, client);
   }
   d->sent.add({});
 }
@@ -276,7 +309,7 @@ void console_sender::serve(const console_caller& caller, const console_request& 
     return request.publish ? one.publish(*request.publish)
                            : one.close_client(request.close_client.value());
   };
-  queue_console_request(lane_, caller, request.subject, work, done);
+  queue_console_request(request.publish ? lane_ : kicks_, caller, request.subject, work, done);
 }
 
 } // namespace troupe::jetstream

@@ -28,8 +28,11 @@ public:
              const std::function<void(result<std::string>)>& done);
   /// Ends the internal client, which must go before the shards do. Does not wait.
   void end_client();
-  /// Waits for the lane's threads.
-  void close() { lane_.stop(); }
+  /// Waits for the lanes' threads.
+  void close() {
+    lane_.stop();
+    kicks_.stop();
+  }
 
 private:
   class exchange;
@@ -42,7 +45,8 @@ private:
   std::mutex mutex_; // of `client_`, and of changes to `home_`
   std::atomic<reactor*> home_{nullptr};
   routing::internal_handle client_;
-  work_lane lane_{"console"}; // last: its jobs use the rest
+  // Last: their jobs use the rest. A tenant's publishes must not delay the operator's KICK.
+  work_lane lane_{"console"}, kicks_{"console-kick"};
 };
 
 } // namespace troupe::jetstream
