@@ -108,6 +108,8 @@ result<clientz_options> parse_clientz(const query& params) {
   if (!clients) return clients.error();
   if (clients->cid > 0)
     clients->limit = max_clientz_depth - std::min(clients->offset, max_clientz_depth);
+  if (params.get("limit").empty() && clients->offset < max_clientz_depth)
+    clients->limit = std::min(clients->limit, max_clientz_depth - clients->offset);
   if (clients->limit > max_clientz_depth - clients->offset)
     return error{errc::malformed,
                  fmt::format("offset plus limit is above {}; narrow the list with search, acc or "

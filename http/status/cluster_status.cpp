@@ -37,8 +37,6 @@ public:
                        "Server " + go_quote(server) + " is in lame duck mode, and will stop"});
     if (const json_value progress = page.at("/jetstream/catch_up"); progress.exists())
       add_catch_up(server, progress);
-    for (const json_value name : page["away"].items())
-      if (away_.size() < max_away) away_.emplace(name.text().substr(0, max_name_bytes));
   }
 
   void add_clients(json_value figures) {
@@ -47,32 +45,23 @@ public:
   }
 
   void write(json_writer& w) && {
-    std::uint64_t unlisted = 0;
-    for (const server_problems& one : problems_) {
-      unlisted += one.unlisted;
-      away_.erase(one.server);
-    }
-    const std::vector<problem_cause> causes = join_by_cause(std::move(problems_));
+    auto [causes, unlisted, away] = join_by_cause(std::move(problems_));
     w.member("status", causes.empty() ? "ok" : causes.front().first.severity);
     std::map<std::string_view, std::size_t> of_kind;
     w.key("problems");
     w.begin_array();
-    for (const problem_cause& cause : causes) {
-      away_.erase(cause.first.link);
+    for (const problem_cause& cause : causes)
       if (++of_kind[cause.first.kind] > problems_listed_of_kind) ++unlisted;
       else write_cause(w, cause);
-    }
     w.end_array();
     w.member("unlisted", unlisted);
-    write_work(w);
+    write_work(w, away);
     w.member("connections", connections_);
     w.member("subscriptions", subscriptions_);
     rates_.write(w, "client_rates");
   }
 
 private:
-  static constexpr std::size_t max_away = 100, max_name_bytes = 200;
-
   void add_catch_up(const std::string& server, json_value progress) {
     const auto number = [&](const char* name) {
       return static_cast<std::uint64_t>(progress[name].amount());
@@ -84,8 +73,8 @@ private:
     work_.push_back({"catch_up", server, std::move(text), told.copied, told.total});
   }
 
-  void write_work(json_writer& w) {
-    for (const std::string& server : away_)
+  void write_work(json_writer& w, const std::set<std::string>& away) {
+    for (const std::string& server : away)
       work_.push_back(
           {"away", server,
            "Server " + go_quote(server)
@@ -107,7 +96,6 @@ private:
 
   std::vector<server_problems> problems_;
   std::vector<work_under_way> work_;
-  std::set<std::string> away_;
   double connections_ = 0, subscriptions_ = 0;
   client_traffic rates_;
 };

@@ -32,6 +32,7 @@ void write_monitor_address(json_writer& w, const observe::node_snapshot& node) {
     w.member("port", one.port);
     w.member("tls", node.options->https_port != 0);
     w.member("login", node.options->identity.monitoring.login);
+    w.member_if("open_to", node.options->identity.monitoring.open_to);
     w.member("base_path", normalize_base_path(node.options->http_base_path));
     w.end_object();
   }

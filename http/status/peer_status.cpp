@@ -13,7 +13,12 @@ namespace {
 /// `monitor` is that member of the peer's page. A release that does not tell of its login may have
 /// one.
 bool may_show_names_of(const observe::node_snapshot& self, json_value monitor) {
-  if (self.options->identity.monitoring.login) return true;
+  const auto& own = self.options->identity.monitoring;
+  const std::vector<json_value> open_there = monitor["open_to"].items();
+  const auto is_open_there = [&](const std::string& network) {
+    return std::ranges::contains(open_there, std::string_view(network), &json_value::text);
+  };
+  if (own.login && std::ranges::all_of(own.open_to, is_open_there)) return true;
   if (!monitor["login"].exists() || monitor["login"].flag()) return false;
   const auto is_public = [](const observe::listen_address& one) {
     return one.kind == "http" && !is_loopback_host(one.host);

@@ -1,7 +1,7 @@
 // The other servers of the cluster with their answers to STATUSZ, and whose names this server's
 // monitoring port may show. Pure.
 //
-// A port without a login shows no more of a peer than the peer's own port shows to everybody.
+// To a visitor without a login, a port shows no more of a peer than the peer's own port does.
 #pragma once
 
 #include <cstdint>

@@ -59,10 +59,13 @@ uint64_t progress_of(const consumer_info& c) {
   return c.ack_floor.stream_seq + static_cast<uint64_t>(acked_at);
 }
 
-/// An ordered consumer whose reader has gone. It holds no message back, and ends by itself.
-bool is_abandoned_reader(const consumer_info& c) {
-  return !c.config.is_durable() && c.config.ack == ack_policy::none && c.num_waiting == 0
-         && !c.push_bound && c.config.inactive_threshold.count() > 0;
+/// An ordered consumer whose reader has gone. It holds no message back, and soon ends by itself.
+bool is_abandoned_reader(const consumer_info& c, const stream_config& stream) {
+  constexpr std::chrono::minutes threshold_of_clients{5};
+  return stream.retention == retention_policy::limits && !c.config.is_durable()
+         && c.config.ack == ack_policy::none && c.num_waiting == 0 && !c.push_bound
+         && c.config.inactive_threshold.count() > 0
+         && c.config.inactive_threshold <= threshold_of_clients;
 }
 
 nanoseconds stall_patience_of(const consumer_info& c) {
@@ -452,7 +455,7 @@ private:
       check_options(options_of(consumer.config).ignored, name);
       if (const auto jobs = stream.jobs.find(consumer.name); jobs != stream.jobs.end())
         check_jobs(jobs->second, consumer.config, config, name);
-      check_progress(consumer, name);
+      if (!is_abandoned_reader(consumer, config)) check_progress(consumer, name);
       attribute(of_consumer, &problem::consumer, consumer.name);
     }
     for (const auto& [name, reason] : stream.offline_consumers) {
@@ -494,7 +497,6 @@ private:
 
   void check_progress(const consumer_info& c, const std::string& name) {
     if (c.paused || (c.num_pending == 0 && c.num_ack_pending == 0)) return;
-    if (is_abandoned_reader(c)) return;
     const std::string why = fmt::format(
         "{} messages are undelivered, {} unacknowledged{}", c.num_pending, c.num_ack_pending,
         c.num_waiting == 0 && !c.push_bound ? "; no client asks for more" : "");

@@ -36,7 +36,7 @@ const storageNote = (status, inCluster, js = status.jetstream) => note(js
 /** @type {Record<string, string>} */
 const reporterStates = { waiting: "has been asked", "no answer": "does not answer", down: "is down", unsupported: "runs a release that sends no figures",
   "login required": "sends figures only to servers with a monitoring login", "too large": "has a report that is too large to send",
-  withheld: "has no monitoring port as open as this one, so its clients show only behind a monitoring login",
+  withheld: "has no monitoring port as open as this one, so its clients show only behind a monitoring login without open_to",
   "no system account": "cannot be asked without a system account" };
 
 /** @param {api.Reporter[]} missing */
@@ -44,6 +44,8 @@ export const missingClients = (missing) => el("div", { id: "missing-clients" },
   missing.length > 0 && banner("warning", `The clients of ${counted(missing.length, "server")} are not listed`, missing.map(reporterText).join(" ")));
 
 const mostRated = 1000;
+/** How far /clientz pages. */
+const mostOfCluster = 2000;
 
 /** @type {Load} */
 export async function connections(place) {
@@ -53,10 +55,12 @@ export async function connections(place) {
   const byRate = closed ? undefined : columns.connections.find((c) => c.order === sort && c.title === sort);
   const { rows, total, missing } = await api.connections(place.status, byRate ? { search: q, acc, server, sort: "last", limit: mostRated }
     : { search: q, acc, server, state, sort: sort ?? (closed ? "stop" : "cid"), offset: offsetOf(place), limit: pageSize });
+  const reach = place.status.peers.length > 0 && server !== place.status.server_name ? Math.min(total, mostOfCluster) : total;
   if (byRate) rows.sort((a, b) => Number(byRate.value(b) ?? 0) - Number(byRate.value(a) ?? 0));
   return {
     nodes: [missingClients(missing), table(columns.withServer(closed ? columns.closedConnections : columns.connections, rows), systemLast(rows, place), place),
-      byRate ? total > mostRated && note(`From the ${whole(mostRated)} connections that were active last.`) : pager(place, total)],
+      byRate ? total > mostRated && note(`From the ${whole(mostRated)} connections that were active last.`) : pager(place, reach),
+      !byRate && reach < total && note(`These are the first of ${whole(total)}. Search, or choose a server, to see others.`)],
     pauseMs: Math.max(total, place.status.cluster_status.connections),
   };
 }

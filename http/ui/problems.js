@@ -13,10 +13,11 @@ const mostUnfolded = matchMedia("(max-width: 44rem)").matches ? 1 : 3;
  */
 function causesOf(status, concerns = () => true, ofLeader = []) {
   const causes = status.cluster_status.problems.filter((one) => [one, ...one.also].some(concerns));
+  const isAnyAway = status.cluster_status.under_way.some((work) => work.kind === "away"); // this server may not know that it was planned
   const isPartOf = (/** @type {Cause} */ cause, /** @type {Problem} */ p) =>
     [cause, ...cause.also].some((one) => one.kind === p.kind && (cause.also_unlisted || (one.title === p.title && one.account === p.account)));
   for (const p of [...status.problems.map((own) => ({ ...own, server: status.server_name })).filter(concerns), ...ofLeader]) {
-    if (causes.some((one) => isPartOf(one, p))) continue;
+    if (causes.some((one) => isPartOf(one, p)) || (p.link && isAnyAway)) continue;
     const stalled = causes.findIndex((one) => p.kind === "consumer_lagging" && one.kind === "consumer_stalled"
       && one.account === p.account && one.stream === p.stream && one.consumer === p.consumer);
     if (stalled >= 0) causes[stalled] = { ...causes[stalled], also: [p] };
@@ -53,6 +54,9 @@ function linksOf(status, p) {
   return links.length > 0 && el("span", {}, ...links);
 }
 
+/** @param {Problem} p */
+const reasonOf = (p) => `${shortKey(p.server ?? "")}: ${p.reason}`;
+
 /** @param {Status} status @param {Cause} p */
 function card(status, p, resolved = false) {
   const time = resolved ? `${moment(p.since)} to ${moment(p.last)}` : p.since ? `since ${moment(p.since)} (${duration(p.age)})` : "";
@@ -61,8 +65,8 @@ function card(status, p, resolved = false) {
   return el("article", { class: `card problem ${resolved ? "" : p.severity}`, "data-kind": resolved ? undefined : p.kind },
     el("div", { class: "head" }, badge(resolved ? "resolved" : p.severity, ""), el("h3", {}, p.title),
       el("span", { class: "note" }, time + events)),
-    facts([["Seen by", status.peers.length > 0 && p.servers?.map(shortKey).join(", ")], ["Why", p.reason], ["Do", !resolved && el("span", {}, ...advice)],
-      ["Also", [...p.also.map((one) => one.title), ...(p.also_unlisted ? [`${whole(p.also_unlisted)} more`] : [])].join("\n")], ["See", linksOf(status, p)]], ""));
+    facts([["Seen by", status.peers.length > 0 && p.servers?.map(shortKey).join(", ")], ["Why", (p.servers?.length ?? 0) > 1 ? reasonOf(p) : p.reason], ["Do", !resolved && el("span", {}, ...advice)],
+      ["Also", [...p.also.map((one) => (one.title === p.title ? reasonOf(one) : one.title)), ...(p.also_unlisted ? [`${whole(p.also_unlisted)} more`] : [])].join("\n")], ["See", linksOf(status, p)]], ""));
 }
 
 /** @param {string} tone @param {string} title @param {import("./dom.js").Child[]} text */

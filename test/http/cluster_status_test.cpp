@@ -16,7 +16,8 @@ reported_problem told_by(const char* server, const char* kind, const char* link 
   p.server = server;
   p.kind = kind;
   p.link = link;
-  p.title = p.kind + link;
+  p.title = p.kind.starts_with("link_") ? "The route " + p.kind + link : p.kind + link;
+  if (p.kind == "stuck_job") p.title = "Lane commit is stuck";
   p.severity = std::ranges::find(problem_kinds, p.kind, &problem_kind_info::name)->severity;
   return p;
 }
@@ -33,7 +34,7 @@ std::string causes_text(std::vector<std::string> names, const std::vector<report
                            [&](const reported_problem& p) { return p.server == name; });
     }
     std::string next;
-    for (const problem_cause& cause : join_by_cause(servers)) {
+    for (const problem_cause& cause : join_by_cause(servers).causes) {
       next += (next.empty() ? "" : " ") + cause.first.kind + '+' + std::to_string(cause.also.size())
               + '@';
       for (const std::string& server : cause.servers)
@@ -74,6 +75,28 @@ TEST_CASE("cluster status: one cause is one problem", "[http]") {
                        told_by("b", "link_lost", "a"), told_by("c", "link_lost", "a")})
           == "link_lost+2@abc");
   }
+  SECTION("two servers that have crashed and returned") {
+    CHECK(causes_text({"a", "b", "c"},
+                      {told_by("a", "link_lost", "b"), told_by("a", "link_lost", "c")})
+          == "link_lost+0@a link_lost+0@a");
+  }
+  SECTION("a dead server that a stream needs") {
+    reported_problem pair = told_by("b", "no_stream_leader");
+    pair.reason = R"(1 of its 2 servers is out of reach: "c")";
+    CHECK(causes_text({"a", "b"}, {told_by("a", "link_down", "c"), pair}) == "link_down+1@ab");
+  }
+  SECTION("one title with two reasons keeps both") {
+    reported_problem other = told_by("b", "reload_failed");
+    other.reason = "another line";
+    CHECK(causes_text({"a", "b"}, {told_by("a", "reload_failed"), other}) == "reload_failed+1@ab");
+  }
+  SECTION("a link without a name repeats only a route") {
+    reported_problem leaf = told_by("a", "link_down", "hub");
+    CHECK(causes_text({"a", "b"}, {leaf, told_by("b", "link_down")}) == "link_down+0@a");
+    leaf.title = "The leafnode link";
+    CHECK(causes_text({"a", "b"}, {leaf, told_by("b", "link_down")})
+          == "link_down+0@a link_down+0@b");
+  }
   SECTION("both ends of one route") {
     CHECK(causes_text({"a", "b", "c"},
                       {told_by("a", "link_down", "b"), told_by("b", "link_down", "a"),
@@ -99,6 +122,32 @@ TEST_CASE("cluster status: one cause is one problem", "[http]") {
     CHECK(causes_text({"a", "b"}, {told_by("a", "client_lagging"), told_by("b", "client_lagging")})
           == "client_lagging+0@a client_lagging+0@b");
   }
+}
+
+TEST_CASE("cluster status: unlisted effects count for their cause", "[http]") {
+  server_problems a{"a",
+                    {told_by("a", "no_meta_leader"), told_by("a", "no_stream_leader"),
+                     told_by("a", "login_failed"), told_by("a", "login_failed")},
+                    {{"no_stream_leader", 990}, {"login_failed", 7}},
+                    {}};
+  const joined_problems joined = join_by_cause({a});
+  CHECK(joined.causes.at(0).also_unlisted == 990);
+  CHECK(joined.unlisted == 7);
+}
+
+TEST_CASE("cluster status: one server's word makes an absence planned, until it complains",
+          "[http]") {
+  server_problems old{"a", {told_by("a", "link_lost", "c")}, {}, {"c"}};
+  server_problems restarted{"b", {told_by("b", "link_down", "h:1")}, {}, {}};
+  restarted.listed[0].reason = "h:1: refused";
+  joined_problems joined = join_by_cause({old, restarted});
+  CHECK(joined.away == std::set<std::string>{"c"});
+  REQUIRE(joined.causes.size() == 1);
+  CHECK(joined.causes[0].first.kind == "link_lost");
+  old.listed.push_back(told_by("a", "link_down", "c"));
+  joined = join_by_cause({old, restarted});
+  CHECK(joined.away.empty());
+  CHECK(joined.causes.at(0).first.kind == "link_down");
 }
 
 TEST_CASE("cluster status: a peer's names show only on a port that is no more open", "[http]") {

@@ -153,7 +153,8 @@ TEST_CASE("status: an ordered consumer without a reader is no problem", "[http]"
   c.config.inactive_threshold = 5min;
   node.after(0s);
   CHECK(node.after(4min).empty());
-  c.config.durable_name = "kept";
+  SECTION("unless it is durable") { c.config.durable_name = "kept"; }
+  SECTION("unless it stays for long") { c.config.inactive_threshold = 6min; }
   node.after(0s);
   CHECK(node.after(1min) == "consumer_stalled consumer_lagging");
 }

@@ -184,6 +184,10 @@ class Core(StatusCase):
     def test_a_server_with_a_login_keeps_its_names(self):
         self.check_withheld(*self.pair(far="identity { monitoring { login: true } }", monitor=True))
 
+    def test_open_to_opens_no_other_server(self):
+        self.check_withheld(*self.pair(near='identity { monitoring { login: true, open_to: ["127.0.0.1/32"] } }',
+                                       far="identity { monitoring { login: true } }", monitor=True))
+
     def test_behind_a_login_all_names_show(self):
         there = self.node(more=USERS, name="far")
         guarded = USERS.replace("p}", "p}, {user: ops, password: p, roles: [ops]}") + "identity { roles { ops { monitor: true } }, monitoring { login: true } }"
