@@ -556,8 +556,12 @@ std::vector<std::string> redact_arguments(std::span<const std::string> args) {
   auto hide_url_user = [](std::string text) {
     size_t from = 0;
     for (size_t at = text.find('@'); at != std::string::npos; at = text.find('@', from)) {
-      const size_t scheme = text.rfind("://", at);  // a name or password may hold a comma or slash
-      const size_t start = scheme == std::string::npos || scheme < from ? from : scheme + 3;
+      // A login may hold a comma or "://", so only the front of a list's entry counts as a scheme.
+      size_t start = from;
+      for (size_t entry = 0; entry < at; entry = std::min(text.find(',', entry), at) + 1)
+        if (const size_t colon = text.find_first_of(":,", entry);
+            entry >= from && colon < at && text.compare(colon, 3, "://") == 0)
+          start = colon + 3;
       text.replace(start, at - start, hidden);
       from = start + hidden.size() + 1;
     }

@@ -153,7 +153,7 @@ std::string shown_url(std::string_view text, int default_port) {
   // Routes and leaf nodes send all in front of the last @ as their login.
   const url_syntax syntax{.is_strict = true, .has_raw_login = out != "http" && out != "https"};
   const url_parts parts = split_url(text, syntax);
-  if (!parts.authority) return std::string(text);
+  if (!parts.authority) return redacted_url(text, {.has_raw_login = true}); // user:password@host
   out += out.empty() ? "//" : "://";
   out += *parts.authority;
   if (default_port != 0 && port_start(parts.host) == parts.host.size())

@@ -8,8 +8,12 @@ namespace troupe {
 namespace {
 
 /// Returns where the scheme ends, or npos for a text without one.
-size_t end_of_scheme(std::string_view text, bool is_strict) {
-  if (!is_strict) return text.find("://");
+size_t end_of_scheme(std::string_view text, url_syntax syntax) {
+  if (!syntax.is_strict) {
+    const size_t end = text.find("://");
+    const bool is_in_password = syntax.has_raw_login && text.find(':') < end;
+    return is_in_password ? text.npos : end;
+  }
   for (size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
     if (c == ':') return i;
@@ -38,7 +42,7 @@ bool has_bad_port(std::string_view host) {
 
 url_parts split_url(std::string_view text, url_syntax syntax) {
   url_parts out;
-  if (const size_t end = end_of_scheme(text, syntax.is_strict); end != text.npos) {
+  if (const size_t end = end_of_scheme(text, syntax); end != text.npos) {
     out.scheme = text.substr(0, end);
     text.remove_prefix(end + 1);
   }

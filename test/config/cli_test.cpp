@@ -262,6 +262,8 @@ TEST_CASE("cli: secrets are redacted", "[config]") {
   };
   CHECK(shown("nats://u,v:p,q//r@h:-1") == "nats://[REDACTED]@h:-1");
   CHECK(shown("nats://i,nats://u:p,q@h, nats://u:p@k") == "nats://i,nats://[REDACTED]@h, nats://[REDACTED]@k");
+  CHECK(shown("nats://u:p://q@h,u:p://q@k") == "nats://[REDACTED]@[REDACTED]@k");
+  CHECK(shown("nats://u:p@q://r@h") == "nats://[REDACTED]@[REDACTED]@h");
   CHECK(shown("u:p,q@h") == "[REDACTED]@h");
   CHECK(shown("nats://u:p@h,u:p@k") == "nats://[REDACTED]@[REDACTED]@k");
 }

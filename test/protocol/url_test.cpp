@@ -49,6 +49,9 @@ TEST_CASE("url: a password may hold a colon or an at sign, and a raw one a slash
         == "nats|u|a/b?c#d@e:f|h|/x");
   CHECK(*read_leaf_url("WS://u:a/b@c:d@h/x/?y", 7422)
         == leaf_url{{"h:7422", "u", "a/b@c:d"}, "ws", "/x"});
+  CHECK(*read_leaf_url("nats://u:a://b@h", 7422) == leaf_url{{"h:7422", "u", "a://b"}, "nats", ""});
+  CHECK(*read_leaf_url("nats://u://b@h", 7422) == leaf_url{{"h:7422", "u", "//b"}, "nats", ""});
+  CHECK(*read_leaf_url("u:a://b@h:1", 7422) == leaf_url{{"h:1", "u", "a://b"}, "", ""});
 }
 
 TEST_CASE("url: a strict one needs a valid scheme and two slashes", "[url]") {
@@ -74,6 +77,7 @@ TEST_CASE("url: a message shows no password", "[url]") {
     INFO(password);
     CHECK(redacted_url("nats://u:" + password + "@h:1/x") == "nats://u:xxxxx@h:1/x");
     CHECK(shown_url("nats://u:" + password + "@h:1/x", 7422) == "nats://u:xxxxx@h:1/x");
+    CHECK(shown_url("u:" + password + "@h:1", 7422) == "u:xxxxx@h:1");
   }
   for (const std::string password : {"12/34", "se@cr/et"}) // also a host with a path
     CHECK(shown_url("nats://u:" + password + "@h", 7422) == "nats://u:xxxxx@h:7422");

@@ -5,7 +5,7 @@ import tempfile
 import time
 
 from harness import Server, callout, connect_line, pub
-from harness.leaf_case import ACCOUNTS, LeafCase, change, remote, troupe_only
+from harness.leaf_case import ACCOUNTS, LeafCase, change, leaf_port, remote, troupe_only
 from harness.nkeys import ACCOUNT, USER, Key, Operator, creds, user_jwt
 
 REFUSED = b"-ERR 'Authorization Violation'"
@@ -30,6 +30,22 @@ class Logins(LeafCase):
                 for wrong in ({}, {"user": "l", "pass": "no"}, {"nkey": key.public, "sig": key.sign_text("another nonce")},
                               {"user": "s3cr3t-wrong", "auth_token": "s3cr3t-wrong"}):
                     self.assertIn(REFUSED, self.leaf_peer(hub).hello(**wrong).wait_closed())
+
+    @troupe_only
+    def test_a_password_with_slashes_is_sent_whole_and_never_shown(self) -> None:
+        for password in "12/s3cr3t-a", "s3cr3t-a://s3cr3t-b", "//s3cr3t-a":
+            hub = self.hub(f'authorization {{ user: l, password: "{password}" }}')
+            address = f"127.0.0.1:{leaf_port(hub)}"
+            for scheme in "nats-leaf://", "":
+                with self.subTest(password=password, scheme=scheme):
+                    if not scheme and password.startswith("//"):
+                        continue  # "l://" is a scheme
+                    url = f'"{scheme}l:{password}@{address}"'
+                    spoke = self.spoke(f"{{ urls: [{url}, {url}] }}")
+                    self.linked(spoke)
+                    self.assertIn(f"l:xxxxx@{address}", spoke.log())  # the warning of a duplicate
+                    self.assertEqual(set(spoke.json("/varz")["leaf"]["remotes"][0]["urls"]), {address})
+                    self.assertNotIn("s3cr3t", spoke.log())
 
     def test_logins_of_the_block_and_of_clients_are_apart(self) -> None:
         hub = self.hub("authorization { user: l, password: pw }", ACCOUNTS)
