@@ -110,6 +110,13 @@ result<pid_t> find_process_at(const std::string& target) {
   return only_server_of(servers);
 }
 
+/// `troupe status` takes a number for a port, and the other commands take it for a pid.
+bool is_port_and_no_pid(const std::string& target) {
+  std::error_code ignored;
+  return read_port(target) && !std::filesystem::exists("/proc/" + target, ignored)
+         && find_process_at(target);
+}
+
 } // namespace
 
 result<pid_t> find_process(const std::string& target) {
@@ -120,6 +127,10 @@ result<pid_t> find_process(const std::string& target) {
     if (target.find_first_not_of("0123456789*") != target.npos)
       return error{file.error().code, "cannot read the pid file: " + file.error().context
                                           + ". Is the server running?"};
+    if (is_port_and_no_pid(target))
+      return error{
+          errc::not_found,
+          fmt::format("there is no process {0}. For the port write 127.0.0.1:{0}", target)};
   }
   const auto request = config::parse_signal("reload=" + target, env);
   if (!request) return request.error();

@@ -40,7 +40,7 @@ TEST_CASE("identity: a fault in a role names its line", "[config][roles]") {
                          {"'{{claim(/a~2)}}'", "a template is"},
                          {"'{{namespace()}'", "a template is"},
                          {"'{{claim(/a)}}{{claim(/b)}}'", "separator"},
-                         {"7", "not string"}});
+                         {"7", "cannot be a number: write a text"}});
   check_identity_faults("identity { roles { r {", "} } }",
                         {{"streams { 'A*B' {manage: true} }", "only at its end"},
                          {"streams { '{{namespace()}}*' {manage: true} }", "separator"},
@@ -48,7 +48,7 @@ TEST_CASE("identity: a fault in a role names its line", "[config][roles]") {
                          {"streams { A {write: a} }", "unknown field"},
                          {"buckets { 'a.b' {read: a} }", "only at its end"},
                          {"objects { a {read: logo} }", "as a whole"},
-                         {"monitor: 'true'", "not bool"}});
+                         {"monitor: 'true'", "cannot be a text: write true or false"}});
   check_identity_faults("authorization { users: [{user: u", "}] }",
                         {{"roles: []", "at least one"}, {"roles: r", "unknown role \"r\""}});
 }
@@ -85,7 +85,7 @@ TEST_CASE("identity: a fault in an issuer or in monitoring names its line", "[co
   check_identity_faults(issuer + " } }, monitoring { issuer: i, client_id: c", "} }",
                         {{"scopes: ' '", "scopes is empty"},
                          {"client_secret: ''", "is empty"},
-                         {"client_secret: [s3cret]", "not string"},
+                         {"client_secret: [s3cret]", "cannot be a list: write a text"},
                          {"login_parameters {state: x}", "cannot have \"state\""},
                          {"login_parameters {client_secret: s3cret}", "cannot have"}});
   check_identity_faults(

@@ -96,8 +96,13 @@ class Commands(StreamCase):
         self.assertEqual((code, "cannot find the server at" in text, "hunter2" in text), (1, True, False), text)
         self.expect(1, "cannot read the pid file: open gone.pid: no such file", "reload", "gone.pid")
 
+    def test_a_port_is_not_taken_for_a_pid(self) -> None:
+        said = self.isolated('"$0" reload 4222; "$0" reload 4223')
+        self.assertEqual((said.count("For the port write"), "write 127.0.0.1:4222" in said, "Reloaded" in said), (1, True, False), said)
+
     def test_a_server_on_all_addresses_is_not_that_of_another_machine(self) -> None:
-        said = self.isolated('"$0" reload 127.0.0.1:4222; "$0" reload 192.0.2.1:4222')
+        (self.here / "a.conf").write_text("port: 4222")
+        said = self.isolated('"$0" reload 127.0.0.1:4222; "$0" reload 192.0.2.1:4222', "-c", "a.conf")
         self.assertEqual(said.count("Reloaded the configuration"), 1, said)
         self.assertIn("nothing on this machine listens at 192.0.2.1:4222", said)
 
