@@ -66,6 +66,11 @@ foreach(tool IN LISTS tools)
   file(INSTALL DESTINATION "${CMAKE_INSTALL_PREFIX}/lib/troupe/tools" TYPE PROGRAM FILES "${tree}/deploy/${tool}")
   file(CREATE_LINK ../lib/troupe/tools/${tool} "${staged}/bin/troupe-${tool}" SYMBOLIC)
   list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${CMAKE_INSTALL_PREFIX}/bin/troupe-${tool}")
+  set(manual "${tree}/deploy/manual")
+  file(INSTALL DESTINATION "${CMAKE_INSTALL_PREFIX}/share/man/man1" TYPE FILE FILES "${manual}/troupe-${tool}.1")
+  file(INSTALL DESTINATION "${CMAKE_INSTALL_PREFIX}/share/bash-completion/completions" TYPE FILE RENAME troupe-${tool}
+       FILES "${manual}/troupe-${tool}.bash")
+  file(INSTALL DESTINATION "${CMAKE_INSTALL_PREFIX}/share/zsh/site-functions" TYPE FILE FILES "${manual}/_troupe-${tool}")
 endforeach()
 
 file(GLOB_RECURSE paths RELATIVE "${tree}" "${tree}/bench/*" "${tree}/deploy/*" "${tree}/docs/*")

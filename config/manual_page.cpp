@@ -101,7 +101,10 @@ Is this configuration file right?
 .B troupe reload
 Have the running server read its file again, and see whether it did.
 .SH SEE ALSO
-.BR troupe.conf (5)
+.BR troupe.conf (5),
+.BR troupe\-cluster (1),
+.BR troupe\-faults (1),
+.BR troupe\-rolling\-upgrade (1)
 )";
 
 /// How long the link "[name](target)" is that `text` begins with; 0: it begins with none.

@@ -2,7 +2,9 @@
 
 import json
 import re
+import runpy
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -53,6 +55,35 @@ class Installed(unittest.TestCase):
             text = self.output(f"troupe-{tool}", "--help")
             self.assertIn(f"usage: troupe-{tool} ", text)
             self.assertIn(named, text)
+
+    def test_pages_and_completions_match_the_tools(self) -> None:
+        written = runpy.run_path(str(TREE / "deploy/manual/write.py"))["files"]()
+        self.assertEqual({name: (TREE / "deploy/manual" / name).read_text() for name in written}, written, "run deploy/manual/write.py")
+
+    def test_each_option_of_a_tool_is_in_its_page_and_completions(self) -> None:
+        for tool in "troupe-cluster", "troupe-faults", "troupe-rolling-upgrade":
+            flags = set(re.findall(r"--[a-z-]+", self.output(tool, "--help").split("\noptions:")[1])) - {"--"}
+            self.assertEqual(set(self.completed(tool, "--")), flags)
+            for path in f"man/man1/{tool}.1", f"zsh/site-functions/_{tool}":
+                text = (self.prefix / "share" / path).read_text().replace(r"\-", "-")
+                self.assertEqual([flag for flag in flags if flag not in text], [], path)
+                self.assertNotIn("deploy/", text)
+
+    def completed(self, tool: str, *words: str) -> list[str]:
+        script = f'. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _{tool.replace("-", "_")}; echo "${{COMPREPLY[*]}}"'
+        file = self.prefix / "share/bash-completion/completions" / tool
+        return self.output(str(shutil.which("bash")), "-c", script, str(file), tool, *words).split()
+
+    def test_completion_of_values(self) -> None:
+        self.assertEqual(self.completed("troupe-cluster", "st"), ["start", "status", "stop"])
+        self.assertEqual(self.completed("troupe-cluster", "--port", "st"), [])
+        self.assertEqual(self.completed("troupe-faults", "slow-d"), ["slow-disk"])
+        self.assertEqual(self.completed("troupe-rolling-upgrade", "--server", "=", "pyth"), ["python3"])
+        self.assertEqual(self.completed("troupe-rolling-upgrade", "--dir", "pyth"), [])
+
+    def test_a_wait_is_seconds_or_a_duration(self) -> None:
+        for wait, said in ("90", "name --server"), ("5m", "name --server"), ("5x", "a duration such as"):
+            self.assertIn(said, self.output("troupe-rolling-upgrade", "--wait", wait, code=2))
 
     def test_a_hint_repeats_the_name_of_the_call(self) -> None:
         tool = str(self.prefix / "bin/troupe-cluster")
