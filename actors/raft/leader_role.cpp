@@ -290,8 +290,10 @@ void leader_role::change_members(core_time now) {
 
 bool leader_role::hand_over(node_id to, core_time now) {
   const auto rank = [&](const follower_progress& follower) {
+    // Among equals the next id on a ring wins, so that repeated step-downs reach every member.
+    const std::uint64_t nearness = value(context_.self) - value(follower.node());
     return std::tuple{follower.is_following(context_), is_wanted(follower.node()),
-                      -static_cast<int>(follower.reluctant()), follower.acked()};
+                      -static_cast<int>(follower.reluctant()), follower.acked(), nearness};
   };
   const follower_progress* best = nullptr;
   for (const follower_progress& follower : followers_)

@@ -3,6 +3,8 @@
 import random
 
 from harness.client import pub
+from harness.jetstream_accounts import accounts
+from harness.jetstream_cluster import Node
 from harness.leaf_case import remote
 from harness.replica_case import ON, Caller, ReplicaCase
 from harness.server import Server, free_port, wait_until
@@ -29,6 +31,33 @@ class Leaders(ReplicaCase):
             node.reload(SPREAD % "1s")
         wait_until(lambda: sorted(self.leader(name).name for name in names) == sorted(3 * [n.name for n in nodes]), "even leaders")
         self.assertEqual([self.leader(name) for name in names[:3]], 3 * [first])
+
+    def test_step_downs_of_a_stream_reach_every_server(self) -> None:
+        nodes = self.form()
+        self.stream("S")
+        leaders = [self.leader("S")]
+        for _ in nodes:
+            self.await_current("S")
+            self.assertNotIn("error", self.at(leaders[-1]).api("STREAM.LEADER.STEPDOWN.S"))
+            leaders.append(wait_until(lambda: (now := self.leader("S")) is not leaders[-1] and now, "another leader"))
+        self.assertCountEqual(leaders[1:], nodes)
+
+    def test_step_downs_of_the_meta_group_reach_every_server(self) -> None:
+        nodes = self.form(ON + accounts(A=ON))
+        system = Caller(self, nodes[0].server, user="SYS", **{"pass": "p"})
+
+        def settled_leader() -> Node | None:
+            for node in nodes:
+                meta = node.meta()
+                if meta.get("leader") == node.name and [(one["current"], one.get("lag", 0)) for one in meta["replicas"]] == 2 * [(True, 0)]:
+                    return node
+            return None
+
+        leaders = [wait_until(settled_leader, "a meta leader")]
+        for _ in range(6):  # a follower that has acked less than the other loses its turn
+            self.assertNotIn("error", system.insist("$JS.API.META.LEADER.STEPDOWN"))
+            leaders.append(wait_until(lambda: (now := settled_leader()) is not leaders[-1] and now, "another meta leader"))
+        self.assertEqual({node.name for node in leaders[1:]}, {node.name for node in nodes})
 
     def test_they_stay_during_a_backup(self) -> None:
         nodes = first, _, last = self.form(SPREAD % "0s")

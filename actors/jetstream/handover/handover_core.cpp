@@ -31,8 +31,10 @@ void handover_core::request_among(std::span<const raft::peer_status> peers,
 bool handover_core::choose(const input& in, nanos now) {
   using enum raft::reluctance;
   if (in.is_serving && (in.is_finishing || successor_ == raft::node_id{})) {
-    if (const auto heir = fittest_peer(in.peers, in.is_finishing ? leaving : hole, spread_))
-      successor_ = heir;
+    // A step-down goes to the next on the ring, so that repeated ones reach every replica.
+    const auto heir = in.is_finishing ? fittest_peer(in.peers, leaving, spread_)
+                                      : fittest_peer(in.peers, hole, spread_, in.self);
+    if (heir) successor_ = heir;
     return false;
   }
   // A whole replica that does not serve yet will do so in a moment, and can relay then.

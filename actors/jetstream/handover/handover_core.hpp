@@ -24,6 +24,7 @@ public:
     std::span<const raft::peer_status> peers;
     raft::reluctance own = raft::reluctance::none;
     bool is_serving = true, is_whole = true, is_finishing = false;
+    raft::node_id self{};
   };
 
   /// `spread` chooses among equal peers.

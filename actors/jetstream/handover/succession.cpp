@@ -39,9 +39,11 @@ std::string_view reason_for(raft::reluctance own, bool is_cut_off, bool is_unfit
 }
 
 std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> peers,
-                                          raft::reluctance below, std::uint64_t spread) {
-  const auto rank = [spread](const raft::peer_status& peer) {
-    return std::tuple{peer.reluctant, !peer.is_current, value(peer.node) * (spread | 1)};
+                                          raft::reluctance below, std::uint64_t spread,
+                                          raft::node_id after) {
+  const auto rank = [spread, after](const raft::peer_status& peer) {
+    const std::uint64_t distance = (value(peer.node) - value(after)) * (spread | 1);
+    return std::tuple{peer.reluctant, !peer.is_current, distance};
   };
   const raft::peer_status* best = nullptr;
   for (const raft::peer_status& peer : peers)

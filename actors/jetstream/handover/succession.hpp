@@ -37,9 +37,11 @@ private:
 /// apart.
 std::string_view reason_for(raft::reluctance own, bool is_cut_off, bool is_unfit_for_update);
 
-/// The fittest voter, if it is less reluctant than `below`. `spread` chooses among equals.
+/// The fittest voter, if it is less reluctant than `below`. `spread` orders equals on a ring, on
+/// which the first behind `after` wins.
 std::optional<raft::node_id> fittest_peer(std::span<const raft::peer_status> peers,
-                                          raft::reluctance below, std::uint64_t spread);
+                                          raft::reluctance below, std::uint64_t spread,
+                                          raft::node_id after = {});
 
 struct voter_rooms {
   int all = 1;                 // with the leader

@@ -516,7 +516,8 @@ void stream_replica::consider_handover() {
     if (2 * std::ranges::count_if(peers, can_vote) <= std::ssize(member_.members().voters))
       own = raft::reluctance::none;
   }
-  if (handover_.choose({peers, own, leader_.has_value(), is_whole(), is_finishing_}, now()))
+  if (handover_.choose({peers, own, leader_.has_value(), is_whole(), is_finishing_, member_.self()},
+                       now()))
     log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
               tools_.name_of(*handover_.successor()),
               reason_for(own, is_cut_off(), is_unfit_for_update()));
