@@ -92,7 +92,9 @@ result<observe::node_snapshot> monitor_bridge::node(const http::accounts_request
   s.connect_urls = cluster->clients.all();
   s.ws_connect_urls = cluster->websocket.all();
   s.start = start_;
-  s.config_load_time = policy->loaded;
+  // Scripts take a new load time for the end of a reload. The policy was read first.
+  const observe::wall_time previous_load = node_.reloads().previous_load;
+  s.config_load_time = previous_load == observe::wall_time{} ? policy->loaded : previous_load;
   s.options = policy->options;
   // A certificate may outlast the clock's nanoseconds, which end in the year 2262.
   const auto end_of = [](const tls_context& tls) {

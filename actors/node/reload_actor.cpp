@@ -13,6 +13,7 @@
 #include "actors/observe/log_fields.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/workers/lane_board.hpp"
+#include "protocol/rollback.hpp"
 
 namespace troupe {
 
@@ -56,9 +57,7 @@ public:
     } catch (const std::exception& e) {
       return std::string("cannot open what it needs: ") + e.what(); // no thread, no descriptor
     }
-    commit(*plan);
-    wait_until_obeyed(parts_.hubs);
-    parts_.await_links();
+    put_in_force(*plan, before->loaded);
     const uint64_t unpinned = policy_->tls ? policy_->tls->take_unpinned() : 0;
     if (unpinned > 0)
       log::info("Disconnect {} clients due to pinned certs reload", unpinned);
@@ -105,6 +104,15 @@ private:
     }
     if (plan.logging) return log::configure(log::settings_of(plan.options));
     return {};
+  }
+
+  /// Commits and waits for the effect. Monitoring shows `previous_load` until then.
+  void put_in_force(const reload_plan& plan, observe::wall_time previous_load) {
+    parts_.record->previous_load = previous_load;
+    const rollback show_new_load([this] { parts_.record->previous_load = observe::wall_time{}; });
+    commit(plan);
+    wait_until_obeyed(parts_.hubs);
+    parts_.await_links();
   }
 
   void commit(const reload_plan& plan) {

@@ -46,6 +46,8 @@ struct reload_hooks {
 struct reload_record {
   std::atomic<uint64_t> done{0}, failed{0};
   std::atomic<bool> last_failed{false};
+  /// The load time of the previous configuration while a reload takes effect, and else zero.
+  std::atomic<observe::wall_time> previous_load{};
 };
 
 /// Where clients come in; 0: no such listener.

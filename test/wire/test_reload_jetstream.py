@@ -1,9 +1,11 @@
 """Reloads of JetStream's options, under traffic."""
 
+import signal
 import unittest
 from typing import Any
 
-from harness import pub, wait_until
+from harness import Server, pub, wait_until
+from harness.commands import command
 from harness.jetstream import Asker
 from harness.jetstream_accounts import AccountCase, accounts, code, next_json
 from harness.reload_case import IS_TROUPE, ReloadOptionCase, option_rows, troupe_only
@@ -93,6 +95,31 @@ class StreamReload(ReloadOptionCase, AccountCase):
             c = self.listener(t.server, "A", "$JS.>")
             t.reload(IN_A + accounts(A="") + "default_js_domain { A: hub }\n")
             self.assertEqual(next_json(c.send(pub("$JS.API.INFO", "1"))), ("$JS.hub.API.INFO", 1))
+
+
+@troupe_only
+class LoadTime(AccountCase):
+    def test_it_changes_only_when_the_new_limits_hold(self) -> None:
+        limit = "jetstream { limits { default_max_consumers: %d } }\n"
+        server = self.enterContext(Server("--allow_actor_failures", "-sd", self.folder(), config=limit % 1, monitor=True))
+        a = Asker(self, server)
+        a.create("S")
+
+        def create(name: str) -> int | None:
+            return code(a.api(f"CONSUMER.CREATE.S.{name}", {"stream_name": "S", "config": {"durable_name": name}}))
+
+        self.assertEqual((create("first"), create("second")), (None, 10026))
+        before = server.json("/varz")
+        command(server, "fail", "lane", "--name", "manager", "--hang")
+        try:
+            server.write("server.conf", limit % 2)
+            server.signal(signal.SIGHUP)
+            during = wait_until(lambda: (page := server.json("/varz"))["config_digest"] != before["config_digest"] and page, "the reload")
+            self.assertEqual(during["config_load_time"], before["config_load_time"])
+        finally:
+            command(server, "fail", "lane", "--name", "manager", "--release")
+        wait_until(lambda: server.json("/varz")["config_load_time"] != before["config_load_time"], "the new load time")
+        self.assertIsNone(create("second"))
 
 
 R = StreamReload
