@@ -188,7 +188,7 @@ std::optional<credentials> parse_credentials(std::string_view header) {
 
 login_gate::login_gate(login_port& port, pages& from, std::string_view base_path, work_lane* lane)
     : port_(port), behind_([to = router(from, base_path, lane)](const page_call& call) mutable {
-        return to.handle(call.target, call.accept);
+        return to.handle(call.target, call.accept, call.has_login);
       }),
       base_path_(normalize_base_path(base_path)) {}
 
@@ -226,8 +226,11 @@ response login_gate::operator()(const page_call& call) const {
   if (path == "/healthz" && is_plain_health_check(target->params))
     return without_health_error(behind_(call));
   return with_login(call, [this, call, whole = target->path](const visitor& who) {
-    if (who.may_monitor)
-      return as_private(who.sees_inboxes ? behind_(call) : without_inbox_names(behind_(call)));
+    if (who.may_monitor) {
+      page_call known = call;
+      known.has_login = true;
+      return as_private(who.sees_inboxes ? behind_(known) : without_inbox_names(behind_(known)));
+    }
     const std::string why = "needs a role with monitor, or a user of the system account";
     who.refused(whole, why);
     return gate_refusal(403, "This page " + why);

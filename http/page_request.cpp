@@ -95,6 +95,11 @@ page_answer answer(std::string_view json, pages& from,
   });
 }
 
+result<connz_options> check_connz_with_jwts(connz_options options) {
+  options.may_see_jwts = true;
+  return check_connz(std::move(options));
+}
+
 page_answer answer_jsz(std::string_view json, pages& from) {
   led_groups_request led_groups;
   jsz_options options;
@@ -119,6 +124,7 @@ page_answer answer_page(pages& from, std::string_view page, std::string_view opt
   if (options.size() > max_page_options_bytes)
     return refused(400, "options are larger than 64 KiB");
   if (page == "CONNZ") return answer(options, from, &pages::connz, check_connz);
+  if (page == "SYSTEM.CONNZ") return answer(options, from, &pages::connz, check_connz_with_jwts);
   if (page == "SUBSZ") return answer(options, from, &pages::subsz, check_subsz);
   if (page == "ROUTEZ") return answer(options, from, &pages::routez);
   if (page == "GATEWAYZ") return answer(options, from, &pages::gatewayz);

@@ -22,6 +22,7 @@ struct page_answer {
 /// `page` is the last token of the subject: VARZ, CONNZ, SUBSZ, ROUTEZ, GATEWAYZ, LEAFZ, ACCOUNTZ,
 /// STATZ (of accounts), JSZ, HEALTHZ, EXPVARZ, IPQUEUESZ, RAFTZ; and ACTORZ. `options` is the payload, empty for
 /// none; members that are not the page's (server_name, cluster, tags, ...) are left to the caller.
+/// SYSTEM.CONNZ is CONNZ for the system account itself, which may see the JWTs of users.
 /// Error 400: the options are no JSON or of a wrong type; 500: what the page says of them, or the
 /// node did not answer. Threads: as `pages`.
 page_answer answer_page(pages& from, std::string_view page, std::string_view options);

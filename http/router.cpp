@@ -113,6 +113,11 @@ response connz(pages& from, const query& q) { return answer(from, q, parse_connz
 response clientz(pages& from, const query& q) {
   return answer(from, q, parse_clientz, &pages::clientz);
 }
+response connz_with_jwts(pages& from, const query& q) {
+  auto options = parse_connz(q);
+  if (options) options->may_see_jwts = true;
+  return options ? as_response(from.connz(*options)) : failed(options.error());
+}
 response subsz(pages& from, const query& q) { return answer(from, q, parse_subsz, &pages::subsz); }
 
 response ipqueuesz(pages& from, const query& q) {
@@ -248,7 +253,7 @@ std::string normalize_base_path(std::string_view path) {
 router::router(pages& from, std::string_view base_path, work_lane* lane)
     : pages_(from), base_path_(normalize_base_path(base_path)), lane_(lane) {}
 
-response router::handle(std::string_view target, std::string_view accept) {
+response router::handle(std::string_view target, std::string_view accept, bool has_login) {
   auto parsed = parse_target(target);
   if (!parsed) return text(400, "400 Bad Request");
   std::string_view path = parsed->path;
@@ -273,11 +278,12 @@ response router::handle(std::string_view target, std::string_view accept) {
   if (found == std::end(routes)) return not_found();
   if (found->counter) pages_.count(found->counter);
   const auto waits = pages_.board().last_if_failed() ? waits_in_hang : waits_for_other_servers;
+  const auto serve = has_login && found->serve == connz ? connz_with_jwts : found->serve;
   if (lane_ != nullptr && waits(*found, parsed->params))
-    return render_later(lane_, [found, from = &pages_, params = parsed->params] {
-      return found->serve(*from, params);
+    return render_later(lane_, [serve, from = &pages_, params = parsed->params] {
+      return serve(*from, params);
     });
-  return found->serve ? found->serve(pages_, parsed->params) : metrics(pages_, accept);
+  return serve ? serve(pages_, parsed->params) : metrics(pages_, accept);
 }
 
 } // namespace troupe::http

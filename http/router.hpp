@@ -40,6 +40,7 @@ struct page_call {
   std::string_view authorization = {};
   std::string_view ip = {};
   std::string_view forwarded = {}; // by `forwarded_for`; empty: no proxy has shown itself
+  bool has_login = false;          // the login gate has found a user who may monitor
 };
 
 class router {
@@ -48,7 +49,7 @@ public:
   /// With a lane, the pages that wait for other servers are `response::later`.
   router(pages& from, std::string_view base_path, work_lane* lane = nullptr);
 
-  response handle(std::string_view target, std::string_view accept = {});
+  response handle(std::string_view target, std::string_view accept = {}, bool has_login = false);
 
 private:
   pages& pages_;

@@ -73,6 +73,8 @@ struct user_rules {
   /// Whether a service answers logins in this account, and whether this is one or is a user.
   callout_part callout = callout_part::none;
   bool by_callout = false;  // a service let it in
+  /// This server has verified the nonce's signature, without which `jwt` admits nobody.
+  bool is_jwt_proven = false;
   signature_algorithm algorithm = signature_algorithm::ed25519;  // of its user JWT, if it has one
   bool proxy_required = false;
 
@@ -80,6 +82,12 @@ struct user_rules {
   void limit_to(std::optional<config::permissions> lists);
 };
 using user_rules_ptr = std::shared_ptr<const user_rules>;
+
+/// Returns the user's JWT if monitoring may show it, and else nullptr. The result shares `user`.
+inline std::shared_ptr<const std::string> proven_jwt(const user_rules_ptr& user) {
+  if (!user || !user->is_jwt_proven) return nullptr;
+  return {user, &user->jwt};
+}
 
 struct auth_decision;
 

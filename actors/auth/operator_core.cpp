@@ -225,6 +225,7 @@ public:
     if (is_revoked(account->claims.revocations, claims->data.subject, claims->data.issued_at))
       return nullptr;
     auto now = make_rules(account, *claims, user.jwt, user.expires_at_s);
+    now->is_jwt_proven = user.is_jwt_proven && !claims->limits.bearer;
     const external_authorization& external = account->claims.authorization;
     if (!external.enabled()) return now;
     return is_service(external, claims->data.subject)
@@ -327,6 +328,7 @@ private:
     const auto expires = session_end(c, q.host, now_s(), zones());
     if (!expires) return refuse(expires.error().context);
     auto rules = make_rules(its_account, c, user.jwt, *expires);
+    rules->is_jwt_proven = user.signed_nonce && !c.limits.bearer;
     const external_authorization& external = account.claims.authorization;
     if (!external.enabled()) return auth_decision::accept(std::move(rules), c.data.subject);
     if (is_service(external, c.data.subject))

@@ -32,6 +32,7 @@ observe::connection_snapshot as_closed_connection(const leaf_member& link, close
   observe::connection_snapshot out = as_connection(link);
   out.stop = observe::wall_now();
   out.reason = to_text(why);
+  if (out.jwt) out.jwt = std::make_shared<std::string>(*out.jwt); // frees the user's rules
   return out;
 }
 
@@ -52,6 +53,7 @@ observe::connection_snapshot as_connection(const leaf_member& link,
   out.authorized_user = link.shown_user;
   if (const user_rules_ptr& user = link.user; user && !user->nkey.empty()) {
     out.issuer_key = user->issuer_key.empty() ? out.account : user->issuer_key;
+    out.jwt = proven_jwt(user);
     out.tags = user->tags;
   }
   return out;

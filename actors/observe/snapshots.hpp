@@ -79,7 +79,9 @@ struct connection_snapshot {
   std::string authorized_user; // a token shows as "[REDACTED]" upstream; the session decides
   std::string account = "$G";
   std::vector<sub_snapshot> subs; // filled only when the query asks
-  std::string jwt, issuer_key, name_tag;
+  /// Set only for a JWT that is no secret. Shared, since most readers of a snapshot do not want it.
+  std::shared_ptr<const std::string> jwt;
+  std::string issuer_key, name_tag;
   std::vector<std::string> tags, roles;
   std::string mqtt_client;
   std::string proxy_key;

@@ -347,6 +347,7 @@ observe::connection_snapshot client_report::snapshot(bool with_subs) const {
     // A user with a key has an issuer, if only the account; passwords have none.
     s.issuer_key =
         rules->issuer_key.empty() && !rules->nkey.empty() ? s.account : rules->issuer_key;
+    s.jwt = proven_jwt(rules);
     s.tags = rules->tags;
     if (rules->roles) s.roles = rules->roles->names;
   }
@@ -387,6 +388,7 @@ observe::connection_snapshot client_report::finish(observe::connection_snapshot 
   last.out_bytes = static_cast<int64_t>(out_bytes_);
   last.stop = observe::wall_now();
   last.reason = std::string(to_text(reason));
+  if (last.jwt) last.jwt = std::make_shared<std::string>(*last.jwt); // frees the user's rules
   record_end(last, reason);
   return last;
 }

@@ -83,7 +83,6 @@ void write_client(json_writer& w, const observe::connection_snapshot& c, bool go
     w.member_if("rtt", c.rtt.count() / 1000 * 1000);  // whole microseconds
     w.member("stop", time_text(stop));
   }
-  w.member_if("jwt", c.jwt);
   w.member_if("issuer_key", c.issuer_key);
   w.member_if("name_tag", c.name_tag.empty() ? c.account : c.name_tag);
   w.member_if("tags", c.tags);

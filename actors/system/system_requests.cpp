@@ -61,6 +61,13 @@ bool fails_with_null(system_call call) {
          || call == system_call::account_info || call == system_call::accountz;
 }
 
+/// Returns whether a request came through a service import. An import adds the requester's header
+/// only for a client, but gives a reply subject of its own to each request that it will answer. A
+/// gateway may have put a prefix before that.
+bool is_imported(std::string_view client_info, std::string_view reply) {
+  return !client_info.empty() || reply.contains("_R_.");
+}
+
 } // namespace
 
 void system_service::reply(const work& w, std::string_view data) {
@@ -103,10 +110,12 @@ void system_service::serve(work& w) {
 
 void system_service::serve_page(const work& w) {
   if (!parts_.hooks.page) return refuse(w, failed, "monitoring pages are not available");
-  const bool account_jsz = w.what.one_account && w.what.call == system_call::jsz;
+  std::string_view name = page_name(w.what.call);
+  if (w.what.call == system_call::jsz && w.what.one_account) name = "ACCOUNT.JSZ";
+  if (w.what.call == system_call::connz && !is_imported(w.client_info, w.reply)) name = "SYSTEM.CONNZ";
   const std::string options =
     w.what.one_account ? options_of_account(w.what.call, w.body, w.account) : w.body;
-  auto page = parts_.hooks.page(account_jsz ? "ACCOUNT.JSZ" : page_name(w.what.call), options);
+  auto page = parts_.hooks.page(name, options);
   if (page.silent) return;
   if (page.error_code != 0)
     return refuse(w, page.error_code, page.error,

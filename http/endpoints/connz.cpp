@@ -133,7 +133,7 @@ void write_connection_members(json_writer& w, const connection_snapshot& c,
   }
   write_subs(w, c.subs, {options.subs, options.subs_detail}, c.stop.has_value());
   if (options.auth) {
-    w.member_if("jwt", c.jwt);
+    if (options.may_see_jwts && c.jwt) w.member("jwt", *c.jwt);
     w.member_if("issuer_key", c.issuer_key);
     w.member_if("name_tag", c.name_tag);
     w.member_if("tags", c.tags);

@@ -25,6 +25,7 @@ struct connz_options {
   std::string mqtt_client;
   std::string filter_subject; // only connections with a subscription that collides; needs `account`
   std::string search;         // ours: a part of name, address, user, account or reason
+  bool may_see_jwts = false;  // with `auth`; the server sets it, and no request can
 };
 
 struct subsz_options {

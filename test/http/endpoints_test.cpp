@@ -43,7 +43,8 @@ observe::connection_snapshot full_connection() {
   c.tls_peer_certs = {{"CN=x", "aa", "bb"}};
   c.authorized_user = "bob", c.account = "A";
   c.subs = {{"", "", "foo.*", "q", "1", 9, 10, 7}};
-  c.jwt = "j", c.issuer_key = "k", c.name_tag = "t", c.tags = {"x"};
+  c.jwt = std::make_shared<std::string>("j");
+  c.issuer_key = "k", c.name_tag = "t", c.tags = {"x"};
   c.mqtt_client = "m", c.proxy_key = "p";
   return c;
 }
@@ -97,7 +98,10 @@ TEST_CASE("connz: an idle node answers as the NATS server", "[http]") {
 TEST_CASE("connz: all members stand in the NATS server's order", "[http]") {
   fake_source source;
   source.some_connections.closed = {full_connection()};
-  CHECK(contains(get(source, "/connz?state=closed&auth=1&subs=detail").body, R"("connections": [
+  pages from(source, fixed_now);
+  const std::string target = "/connz?state=closed&auth=1&subs=detail";
+  CHECK_FALSE(contains(get(source, target).body, "\"jwt\""));
+  CHECK(contains(router(from, "").handle(target, {}, true).body, R"("connections": [
     {
       "cid": 7,
       "kind": "Client",
