@@ -12,6 +12,11 @@ struct led_groups_request {
   bool is_wanted = false;
 };
 
+/// The option that marks a CONNZ as the question of another server's /clientz, which shows no JWTs.
+struct clientz_request {
+  bool is_one = false;
+};
+
 /// Reads a count of LEADERZ. Its error does not quote a number that is out of range.
 template <auto Member, class T>
 void decode_leader_count(json_decoder& d, T& out, std::string_view go_type) {
@@ -28,6 +33,12 @@ struct json_record<led_groups_request> {
   static constexpr std::string_view go_name{};
   static constexpr std::array fields{
       field<&led_groups_request::is_wanted>(http::led_groups_option)};
+};
+
+template <>
+struct json_record<clientz_request> {
+  static constexpr std::string_view go_name{};
+  static constexpr std::array fields{field<&clientz_request::is_one>("troupe_clientz")};
 };
 
 template <>
@@ -95,9 +106,14 @@ page_answer answer(std::string_view json, pages& from,
   });
 }
 
-result<connz_options> check_connz_with_jwts(connz_options options) {
-  options.may_see_jwts = true;
-  return check_connz(std::move(options));
+page_answer answer_system_connz(std::string_view json, pages& from) {
+  clientz_request clientz;
+  connz_options options;
+  if (auto read = decode_options(json, {}, clientz, options); !read)
+    return refused(400, read.error().context);
+  options.may_see_jwts = !clientz.is_one;
+  const auto checked = check_connz(std::move(options));
+  return as_answer(checked ? from.connz(*checked) : checked.error());
 }
 
 page_answer answer_jsz(std::string_view json, pages& from) {
@@ -124,7 +140,7 @@ page_answer answer_page(pages& from, std::string_view page, std::string_view opt
   if (options.size() > max_page_options_bytes)
     return refused(400, "options are larger than 64 KiB");
   if (page == "CONNZ") return answer(options, from, &pages::connz, check_connz);
-  if (page == "SYSTEM.CONNZ") return answer(options, from, &pages::connz, check_connz_with_jwts);
+  if (page == "SYSTEM.CONNZ") return answer_system_connz(options, from);
   if (page == "SUBSZ") return answer(options, from, &pages::subsz, check_subsz);
   if (page == "ROUTEZ") return answer(options, from, &pages::routez);
   if (page == "GATEWAYZ") return answer(options, from, &pages::gatewayz);

@@ -32,6 +32,7 @@ observe::connection_snapshot as_closed_connection(const leaf_member& link, close
   observe::connection_snapshot out = as_connection(link);
   out.stop = observe::wall_now();
   out.reason = to_text(why);
+  if (out.issuer_key != out.account) out.jwt = nullptr; // its key's scope may yet admit bearers
   if (out.jwt) out.jwt = std::make_shared<std::string>(*out.jwt); // frees the user's rules
   return out;
 }

@@ -388,6 +388,7 @@ observe::connection_snapshot client_report::finish(observe::connection_snapshot 
   last.out_bytes = static_cast<int64_t>(out_bytes_);
   last.stop = observe::wall_now();
   last.reason = std::string(to_text(reason));
+  if (last.issuer_key != last.account) last.jwt = nullptr; // its key's scope may yet admit bearers
   if (last.jwt) last.jwt = std::make_shared<std::string>(*last.jwt); // frees the user's rules
   record_end(last, reason);
   return last;

@@ -121,6 +121,7 @@ result<clientz_options> parse_clientz(const query& params) {
 std::string clientz_question(const clientz_options& options) {
   const connz_options& asked = options.clients;
   return compact_document([&](json_writer& w) {
+    w.member("troupe_clientz", true);
     w.member("auth", true); // the search covers users and accounts
     w.member_if("subscriptions", asked.subs);
     w.member_if("subscriptions_detail", asked.subs_detail);

@@ -18,8 +18,10 @@ bool may_show_names_of(const observe::node_snapshot& self, json_value monitor) {
   const auto is_open_there = [&](const std::string& network) {
     return std::ranges::contains(open_there, std::string_view(network), &json_value::text);
   };
-  if (own.login && std::ranges::all_of(own.open_to, is_open_there)) return true;
-  if (!monitor["login"].exists() || monitor["login"].flag()) return false;
+  if (own.login && own.open_to.empty()) return true;
+  if (!monitor["login"].exists()) return false;
+  if (monitor["login"].flag() && !(own.login && std::ranges::all_of(own.open_to, is_open_there)))
+    return false;
   const auto is_public = [](const observe::listen_address& one) {
     return one.kind == "http" && !is_loopback_host(one.host);
   };

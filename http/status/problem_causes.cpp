@@ -272,8 +272,10 @@ server_problems read_server_problems(const std::string& server, json_value page,
     else if (count > problems_listed_of_kind)
       out.unlisted[std::string(kind.name)] = count - problems_listed_of_kind;
   }
+  // Without names, nothing would tell when that server begins to miss them.
   for (const json_value name : page["away"].items())
-    if (out.away.size() < max_away) out.away.emplace(name.text().substr(0, max_reported_text));
+    if (with_names && out.away.size() < max_away)
+      out.away.emplace(name.text().substr(0, max_reported_text));
   return out;
 }
 

@@ -14,10 +14,11 @@ const mostUnfolded = matchMedia("(max-width: 44rem)").matches ? 1 : 3;
 function causesOf(status, concerns = () => true, ofLeader = []) {
   const causes = status.cluster_status.problems.filter((one) => [one, ...one.also].some(concerns));
   const isAnyAway = status.cluster_status.under_way.some((work) => work.kind === "away"); // this server may not know that it was planned
+  const isAbsence = (/** @type {Problem} */ p) => p.kind === "jetstream_peer_down" || (p.kind === "link_down" && p.title.startsWith("The route "));
   const isPartOf = (/** @type {Cause} */ cause, /** @type {Problem} */ p) =>
     [cause, ...cause.also].some((one) => one.kind === p.kind && (cause.also_unlisted || (one.title === p.title && one.account === p.account)));
   for (const p of [...status.problems.map((own) => ({ ...own, server: status.server_name })).filter(concerns), ...ofLeader]) {
-    if (causes.some((one) => isPartOf(one, p)) || (p.link && isAnyAway)) continue;
+    if (causes.some((one) => isPartOf(one, p)) || (isAnyAway && isAbsence(p))) continue;
     const stalled = causes.findIndex((one) => p.kind === "consumer_lagging" && one.kind === "consumer_stalled"
       && one.account === p.account && one.stream === p.stream && one.consumer === p.consumer);
     if (stalled >= 0) causes[stalled] = { ...causes[stalled], also: [p] };

@@ -150,6 +150,13 @@ TEST_CASE("cluster status: one server's word makes an absence planned, until it 
   CHECK(joined.causes.at(0).first.kind == "link_down");
 }
 
+TEST_CASE("cluster status: a server whose names are withheld excuses no absence", "[http]") {
+  json_reader reader;
+  const json_value page = json_value::read(reader, R"({"away":["c"]})");
+  CHECK(read_server_problems("b", page, true).away.size() == 1);
+  CHECK(read_server_problems("b", page, false).away.empty());
+}
+
 TEST_CASE("cluster status: a peer's names show only on a port that is no more open", "[http]") {
   const auto state = [](const char* own_host, bool own_login, const std::string& monitor) {
     observe::node_snapshot self;

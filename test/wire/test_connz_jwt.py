@@ -87,6 +87,16 @@ class OperatorMode(MqttCase):
         for rows in page(self.node, "/connz?state=any", self.token), asked(self.system, auth=False):
             self.assertEqual(jwts(rows), dict.fromkeys(wanted))
 
+    def test_a_closed_connection_of_a_signing_key_keeps_none(self) -> None:
+        """The account can make that key's users bearers later."""
+        self.begin()
+        key = Key(ACCOUNT)
+        self.node.reload(self.config.replace(self.claims, self.op.account(self.a, signing_keys=[key.public])))
+        c, jwt = self.signed("delegated", signer=key)
+        self.assert_shown({"delegated": jwt})
+        self.hang_up(c, "delegated")
+        self.assert_shown({"closed delegated": None})
+
     def test_a_port_without_a_login_does_not(self) -> None:
         self.begin("")
         hidden = dict.fromkeys(self.both())

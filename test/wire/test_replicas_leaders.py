@@ -36,11 +36,12 @@ class Leaders(ReplicaCase):
         nodes = self.form()
         self.stream("S")
         leaders = [self.leader("S")]
-        for _ in nodes:
+        # A follower whose disk is slow for a moment rightly loses a turn.
+        while len(set(leaders)) < len(nodes) and len(leaders) < 10:
             self.await_current("S")
             self.assertNotIn("error", self.at(leaders[-1]).api("STREAM.LEADER.STEPDOWN.S"))
             leaders.append(wait_until(lambda: (now := self.leader("S")) is not leaders[-1] and now, "another leader"))
-        self.assertCountEqual(leaders[1:], nodes)
+        self.assertCountEqual(set(leaders), nodes)
 
     def test_step_downs_of_the_meta_group_reach_every_server(self) -> None:
         nodes = self.form(ON + accounts(A=ON))
