@@ -97,6 +97,9 @@ TEST_CASE("cluster status: one cause is one problem", "[http]") {
     CHECK(causes_text({"a", "b"}, {leaf, told_by("b", "link_down")})
           == "link_down+0@a link_down+0@b");
   }
+}
+
+TEST_CASE("cluster status: routes, disks and titles join their problems", "[http]") {
   SECTION("both ends of one route") {
     CHECK(causes_text({"a", "b", "c"},
                       {told_by("a", "link_down", "b"), told_by("b", "link_down", "a"),
