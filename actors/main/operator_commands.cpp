@@ -110,6 +110,7 @@ std::string monitor_authorization() {
 
 /// A file that is merely named like a host or a port must not hide that address.
 bool looks_like_pid_file(const std::string& target) {
+  if (target.starts_with('/') && target.ends_with(".pid")) return true;
   std::error_code ignored;
   return (target.ends_with(".pid") || target.find('/') != std::string::npos)
          && std::filesystem::is_regular_file(target, ignored);

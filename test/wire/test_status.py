@@ -184,6 +184,7 @@ class Commands(StatusCase):
             (["reload", server.pid, "--sort=cid"], 2, "unknown flag"), (["status", port, "more"], 2, "unexpected argument"),
             (["top", port, "--sort", "x"], 2, "one of pending"), (["top", port, "--interval=nan"], 2, "takes seconds"),
             (["status", pid_file], 1, "is a file. Give the server's monitoring port"), (["top", pid_file], 1, "`troupe top 127.0.0.1:8222`"),
+            (["status", pid_file + ".missing.pid"], 1, "is a file. Give"),
             (["top", port, "--count"], 2, "whole number"), (["top", "-h"], 0, "--interval <seconds>"),
             (["status", unused.getsockname()[1]], 1, "refused"), (["status", port], 1, "HTTP status 404"),
             (["status", f"127.0.0.1:{port}/x/varz?"], 1, "not a monitoring page"), (["status", f"127.0.0.1:{port}/x/"], 0, ": ok"),
