@@ -193,11 +193,14 @@ std::string problem_details_text(json_value p, bool names_servers) {
   add("account", printable_at(p, "/account"));
   if (p["cid"].amount() > 0)
     add("cid", whole_at(p, "/cid") + (names_servers ? " on " + printable_at(p, "/server") : ""));
-  const bool is_one_of_several = p["servers"].items().size() > 1;
+  const auto has_its_title = [&](json_value other) {
+    return other["title"].text() == p["title"].text();
+  };
+  const bool is_one_of_several = std::ranges::any_of(p["also"].items(), has_its_title);
   add("why",
       (is_one_of_several ? printable_at(p, "/server") + ": " : "") + printable_at(p, "/reason"));
   for (const json_value effect : p["also"].items())
-    add("also", effect["title"].text() != p["title"].text()
+    add("also", !has_its_title(effect)
                     ? printable_at(effect, "/title")
                     : printable_at(effect, "/server") + ": " + printable_at(effect, "/reason"));
   if (p["also_unlisted"].amount() > 0) add("also", whole_at(p, "/also_unlisted") + " more");

@@ -66,7 +66,7 @@ function card(status, p, resolved = false) {
   return el("article", { class: `card problem ${resolved ? "" : p.severity}`, "data-kind": resolved ? undefined : p.kind },
     el("div", { class: "head" }, badge(resolved ? "resolved" : p.severity, ""), el("h3", {}, p.title),
       el("span", { class: "note" }, time + events)),
-    facts([["Seen by", status.peers.length > 0 && p.servers?.map(shortKey).join(", ")], ["Why", (p.servers?.length ?? 0) > 1 ? reasonOf(p) : p.reason], ["Do", !resolved && el("span", {}, ...advice)],
+    facts([["Seen by", status.peers.length > 0 && p.servers?.map(shortKey).join(", ")], ["Why", p.also.some((one) => one.title === p.title) ? reasonOf(p) : p.reason], ["Do", !resolved && el("span", {}, ...advice)],
       ["Also", [...p.also.map((one) => (one.title === p.title ? reasonOf(one) : one.title)), ...(p.also_unlisted ? [`${whole(p.also_unlisted)} more`] : [])].join("\n")], ["See", linksOf(status, p)]], ""));
 }
 

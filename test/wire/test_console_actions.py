@@ -181,7 +181,9 @@ class OneNode(LoginCase):
             waiting = begin(s, "/ui/request", basic("app"), publication("s.a", jetstream=True))
             self.addCleanup(waiting.close)
             self.assertIn(b" _INBOX.", spy.read_op())
-        self.assertNotIn("[ERR]", s.log())
+            s.signal(signal.SIGTERM)
+            s.wait_log("Server Exiting")
+            self.assertNotIn("[ERR]", s.log())
 
 
 @troupe_only

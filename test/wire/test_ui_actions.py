@@ -99,6 +99,39 @@ class OneNode(ActionCase):
 
 
 class Cluster(ActionCase):
+    def test_the_overview_leads_to_three_faults_of_other_nodes_and_to_their_remedies(self) -> None:
+        page = self.page
+        cluster = JetStreamCluster(self.enterContext(tempfile.TemporaryDirectory()), [CONFIG + "write_deadline: 10m\n"] * 3)
+        self.addCleanup(cluster.kill)
+        cluster.start()
+        self.use(cluster.nodes[0].server)
+        leader = self.a.create("S", subjects=["s.>"], max_msgs=2, discard="new")["cluster"]["leader"]
+        home, here, third = sorted(cluster.nodes, key=lambda node: node.name != leader)
+        self.use(home.server)
+        self.consumer()
+        for _ in range(2):
+            self.a.publish("s.a")
+        self.client(third.server, name="deaf", **ADMIN).send("SUB flood 1\r\n").fence()
+        self.client(third.server, **ADMIN).send(pub("flood", "x" * 500_000) * 24)
+        self.use(here.server)
+
+        self.log_in_at("olga", "overview")
+        page.shows("#problems [data-kind=client_lagging]", '"deaf"', third.name)
+        page.shows("#problems [data-kind=stream_full]", '"S"', home.name)
+        page.shows("#problems [data-kind=consumer_stalled]", '"C"', home.name, "delete the consumer")
+        page.shows("#health", "3 problems")
+        self.fits("three-faults")
+        page.follow("consumer C")
+        self.act("Delete", "Deleted the consumer C")
+        self.go("overview")
+        page.follow("stream S")
+        self.act("Purge", "Purged 2 messages")
+        self.log_in_at("sys", "overview", "SYS")
+        page.follow("connection ")
+        self.act("Close client", "Closed connection")
+        self.go("overview")
+        page.shows("#problems", "No problems in the cluster")
+
     def test_a_node_without_a_replica_mends_the_others(self) -> None:
         page = self.page
         cluster = JetStreamCluster(self.enterContext(tempfile.TemporaryDirectory()), [CONFIG] * 3)
