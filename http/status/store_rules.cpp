@@ -83,7 +83,7 @@ void check_temporary_store(const observe::jetstream_snapshot& all, std::vector<f
   if (!has_file_streams) return;
   found.push_back(store_finding(problem_kind::temporary_store,
                                 "Streams are stored in a temporary folder",
-                                "store_dir is not set, so they are in " + all.directory
+                                "they are in " + all.directory
                                     + "; a reboot, or the end of the service or container, may "
                                       "delete them"));
 }

@@ -80,7 +80,7 @@ class DefaultStore(StatusCase):
         server.stop()
         server = self.boot()
         self.assert_store(server, self.old, messages=1)
-        self.assertIn(f"store_dir is not set, so they are in {self.old}/troupe;", self.problem(server, "temporary_store")["reason"])
+        self.assertIn(f"they are in {self.old}/troupe;", self.problem(server, "temporary_store")["reason"])
 
     def test_streams_of_nats_server_keep_the_old_place(self) -> None:
         (self.old / "$G" / "streams").mkdir(parents=True)
@@ -122,6 +122,11 @@ class DefaultStore(StatusCase):
         self.assert_store(server, self.state)
         self.assertIn(WARNING, server.log())
         self.problem(server, "temporary_store")
+        server.stop()
+        server = self.boot(None, "-sd", str(self.top / "root" / "given" / "store"), binary=binary)
+        self.store_one(server)
+        self.assertIn("is on no volume", server.log())
+        self.assertIn("given/store", self.problem(server, "temporary_store")["reason"])
 
     def test_a_state_directory_that_cannot_be_used(self) -> None:
         for state in (str(self.top / "missing"), "relative"):

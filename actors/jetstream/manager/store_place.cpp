@@ -95,6 +95,28 @@ result<store_place> default_place() {
   return old;
 }
 
+/// Returns the folder, or the nearest one above it that exists.
+std::filesystem::path existing_part_of(const std::string& path) {
+  std::error_code ignored;
+  std::filesystem::path folder = std::filesystem::absolute(path, ignored);
+  while (!std::filesystem::exists(folder, ignored) && folder.has_relative_path())
+    folder = folder.parent_path();
+  return folder;
+}
+
+/// Only a service or the image is judged: a container for development may have nothing but its
+/// layer.
+store_place configured_place(const std::string& store_dir) {
+  store_place place = place_in(store_dir);
+  place.is_temporary =
+      !state_directory().empty() && is_in_container_layer(existing_part_of(store_dir));
+  if (place.is_temporary)
+    log::warn("JetStream: store_dir \"{}\" is on no volume, and ends with this container: mount "
+              "one there, or give its absolute path",
+              store_dir);
+  return place;
+}
+
 std::string advice_on_owner_of(const std::filesystem::path& path) {
   struct stat about = {};
   if (::stat(path.c_str(), &about) != 0 || about.st_uid == ::geteuid()
@@ -111,10 +133,8 @@ std::string advice_on_owner_of(const std::filesystem::path& path) {
 std::string advice_on_owner(const store_place& place) {
   namespace fs = std::filesystem;
   std::error_code failure;
-  fs::path folder = fs::absolute(place.path + "/troupe", failure);
-  const bool has_folder = fs::exists(folder, failure);
-  while (!fs::exists(folder, failure) && folder.has_relative_path())
-    folder = folder.parent_path();
+  const bool has_folder = fs::exists(place.path + "/troupe", failure);
+  const fs::path folder = existing_part_of(place.path + "/troupe");
   std::string advice = advice_on_owner_of(folder);
   if (!has_folder) return advice;
   for (fs::recursive_directory_iterator at(folder, failure), end;
@@ -124,7 +144,7 @@ std::string advice_on_owner(const store_place& place) {
 }
 
 result<store_place> find_store_place(const std::string& store_dir) {
-  if (!store_dir.empty()) return place_in(store_dir);
+  if (!store_dir.empty()) return configured_place(store_dir);
   result<store_place> place = default_place();
   if (place && place->is_temporary)
     log::warn("Temporary storage directory used, data could be lost on system reboot: "
