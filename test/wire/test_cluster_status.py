@@ -163,8 +163,8 @@ class Core(StatusCase):
         for row in own, told:
             del row["uptime"], row["idle"], row["rtt"], row["last_activity"]
         self.assertEqual(told, {**own, "server_name": "far", "server_id": there["server_id"]})
-        self.assertNotIn("authorized_user", near.json("/clientz?server=far")["connections"][0])
-        self.assertEqual(whole(near)["connections"], 4)
+        self.assertNotIn("authorized_user", wait_until(lambda: near.json("/clientz?server=far")["connections"], "the clients")[0])
+        wait_until(lambda: whole(near)["connections"] == 4, "their sum")
         for query, text in [("offset=1999&limit=2", b"above 2000"), (f"offset={2**63 - 1}", b"above 2000"), ("sort=x", b"invalid sorting")]:
             code, _, body = near.http("/clientz?" + query)
             self.assertEqual(code, 400)

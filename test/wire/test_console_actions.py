@@ -176,14 +176,15 @@ class OneNode(LoginCase):
         self.assertLess(len(select.select([one.sock for one in waiting], [], [], 0)[0]), 8, "it has waited for the eight publishes that run")
 
     def test_a_server_stops_cleanly_while_a_publish_waits_for_its_stream(self):
-        with Server("-sd", self.folder(), config=CONFIG, monitor=True) as s:
-            spy = self.listener(s)
-            waiting = begin(s, "/ui/request", basic("app"), publication("s.a", jetstream=True))
-            self.addCleanup(waiting.close)
-            self.assertIn(b" _INBOX.", spy.read_op())
-            s.signal(signal.SIGTERM)
-            s.wait_log("Server Exiting")
-            self.assertNotIn("[ERR]", s.log())
+        s = Server("-sd", self.folder(), config=CONFIG, monitor=True)
+        self.addCleanup(s.kill)
+        spy = self.listener(s)
+        waiting = begin(s, "/ui/request", basic("app"), publication("s.a", jetstream=True))
+        self.addCleanup(waiting.close)
+        self.assertIn(b" _INBOX.", spy.read_op())
+        s.signal(signal.SIGINT)
+        self.assertEqual(s.wait_exit(), 0)
+        self.assertNotIn("[ERR]", s.log())
 
 
 @troupe_only

@@ -109,11 +109,11 @@ std::filesystem::path existing_part_of(const std::string& path) {
 store_place configured_place(const std::string& store_dir) {
   store_place place = place_in(store_dir);
   place.is_temporary =
-      !state_directory().empty() && is_in_container_layer(existing_part_of(store_dir));
+      !state_directory().empty() && is_in_container_layer(existing_part_of(store_dir + "/troupe"));
   if (place.is_temporary)
-    log::warn("JetStream: store_dir \"{}\" is on no volume, and ends with this container: mount "
-              "one there, or give its absolute path",
-              store_dir);
+    log::warn("JetStream: \"{}\" is on no volume, and ends with this container: mount one there, "
+              "or change store_dir",
+              std::filesystem::absolute(store_dir).string());
   return place;
 }
 
