@@ -267,24 +267,22 @@ int run_top(const operator_command& command) {
   return code;
 }
 
-/// Refuses `troupe backup list`, which would save all streams to a new directory of that name.
-result<operator_command> refuse_flag_as_directory(result<operator_command> command) {
-  if (!command || command->name != "backup") return command;
-  const std::string& word = command->directory;
+/// `troupe backup list` saves all streams to a new directory of that name, as it always has.
+void warn_of_flag_as_directory(const operator_command& command) {
+  const std::string& word = command.directory;
   std::error_code ignored;
-  if ((word != "list" && word != "verify" && word != "forget" && word != "help")
-      || std::filesystem::exists(word, ignored))
-    return command;
-  return error{
-      errc::malformed,
-      fmt::format("did you mean the flag --{0}? For a new directory of that name write ./{0}",
-                  word)};
+  if (command.name == "backup" && (word == "list" || word == "verify" || word == "forget")
+      && !std::filesystem::exists(word, ignored))
+    fmt::print(stderr,
+               "troupe backup: \"{0}\" names a new directory. Did you mean `troupe backup DIR "
+               "--{0}`?\n",
+               word);
 }
 
 } // namespace
 
 int run_operator_command(std::span<const std::string> args) {
-  const auto command = refuse_flag_as_directory(config::parse_operator_command(args));
+  const auto command = config::parse_operator_command(args);
   if (!command) {
     if (args[0] == "store")
       fmt::print(stderr, "Usage: troupe store {}\n", config::find_subcommand(args[0])->arguments);
@@ -305,6 +303,7 @@ int run_operator_command(std::span<const std::string> args) {
   if (command->name == "status") return run_status(*command);
   if (command->name == "top") return run_top(*command);
   if (is_stream_command(command->name)) {
+    warn_of_flag_as_directory(*command);
     const result<int> code =
         run_stream_command(*command, [&] { return find_process(command->target); });
     return code ? *code : command_failed(*command, code.error());

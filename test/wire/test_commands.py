@@ -77,12 +77,10 @@ class Commands(StreamCase):
         self.assertEqual((failed["event"], "name the store_dir" in failed["text"], summary["failed"]), ("failed", True, 1))
         self.expect(2, "Did you mean `check`?", "store", "chek", store)
 
-    def test_backup_list_makes_no_directory(self) -> None:
+    def test_backup_list_says_that_it_names_a_directory(self) -> None:
         server = self.start()
         Asker(self, server).create("S")
-        self.expect(2, "the flag --list", "backup", "list", server.pid)
-        self.assertEqual(list(self.here.iterdir()), [])
-        self.expect(0, "Run 1", "backup", "./list", server.pid)
+        self.expect(0, "Did you mean `troupe backup DIR --list`?", "backup", "list", server.pid)
         self.expect(0, "Run 2", "backup", "list", server.pid, "--timeout", "1m")
 
     def test_an_address_names_a_server_for_every_command(self) -> None:
