@@ -262,7 +262,7 @@ void write_routes(metrics_writer& w, const observe::cluster_snapshot& cluster,
 
 void write_requests(metrics_writer& w, std::map<std::string, uint64_t> requests) {
   for (const char* path :
-       {"/", "/accountz", "/accstatz", "/actorz", "/backlogz", "/connz", "/consumerz", "/gatewayz",
+       {"/", "/accountz", "/accstatz", "/actorz", "/backlogz", "/clientz", "/connz", "/consumerz", "/gatewayz",
         "/healthz", "/historyz", "/jsz", "/leaderz", "/leafz", "/metrics", "/mqttz", "/routez",
         "/statusz", "/streamz", "/subsz", "/varz"})
     requests.try_emplace(path);

@@ -211,6 +211,19 @@ class Operators(LaneCase):
         answers = self.check_console({"subject": "$JS.API.STREAM.INFO.S", "body": ""})
         self.assertEqual([one["state"]["messages"] for one in answers], [5, 5])
 
+    def test_console_kick(self) -> None:
+        def close(client: Any) -> Any:
+            address = {"server_id": client.info["server_id"], "cid": client.info["client_id"]}
+            return ask(self.target, "/ui/request", basic("sys"), {"close_client": address})
+
+        first, second = (self.client(self.target, **APP) for _ in range(2))
+        self.assertEqual(self.held(lambda: close(first), "sys").status, 200)
+        first.expect_closed()
+        self.assertIn("The request failed", self.thrown(lambda: close(second), "sys").text)
+        second.fence()
+        self.assertEqual(close(second).status, 200)
+        second.expect_closed()
+
     def test_redrive(self) -> None:
         self.assertEqual([one["sent"] for one in self.check_console({"redrive": {"stream": "DEAD", "count": 1}})], [1, 1])
         self.assertEqual((len(self.a.bodies()), len(self.a.bodies("DEAD"))), (7, 3))
