@@ -67,7 +67,6 @@ function showHeader(status) {
   const n = problemCount(status);
   if (n > 0) showHealth(counted(n, "problem"), status.cluster_status.status);
   else if (status.lame_duck) showHealth("lame duck", "warning");
-  else if (status.backup?.failed_on.length) showHealth("backup failed", "warning");
   else if (status.cluster_status.unheard && status.system_account) showHealth("incomplete", "warning");
   else showHealth("healthy", "ok");
 }

@@ -232,8 +232,11 @@ class RollingRestart(ReplicaCase):
             node.server.signal(signal.SIGUSR2)  # as the systemd unit and the Helm chart do
             self.assertEqual(node.server.wait_exit(60), 0)
             node.kill()
-            noticed = {("TroupeDown", instance(node.server)), *(("TroupeJetStreamPeerDown", instance(n.server)) for n in self.others())}
-            wait_until(lambda n=noticed: n <= prometheus.alerts("ALERTS"), "Prometheus to notice", 60)
+            wait_until(lambda n=node: ("TroupeDown", instance(n.server)) in prometheus.alerts("ALERTS"), "Prometheus to notice", 60)
+            # That is long enough for the others to report a server that has crashed.
+            missed = f'max_over_time(troupe_link_up{{peer="{node.name}"}}[8s]) == 0'
+            wait_until(lambda query=missed: len(prometheus.query(query)) == 2, "the others to miss it", 60)
+            self.assertEqual(prometheus.query('troupe_problems{kind=~"jetstream_peer_down|link_down|link_lost"} > 0'), [])
             self.at(self.others()[0]).store("s.a")
             self.cluster.start(node)
             await_calm()

@@ -189,9 +189,9 @@ class Status(BackupCase):
         _, failed, other = self.good_and_failed_in_a_cluster()
         with browser.Browser() as page:
             page.open(f"http://127.0.0.1:{other.monitor_port}/ui")
-            page.shows("#problems", "Server n1: backup failed")
+            page.shows("#problems", "A backup has failed", "n1", "no such stream", "--forget")
             page.shows("#backups", "ago) on n0", "Failed on")
-            page.shows("#health", "backup failed")
+            page.shows("#health", "1 problem")
             page.open(f"http://127.0.0.1:{failed.monitor_port}/ui")
             page.shows("#problems", "A backup has failed", "no such stream", "--forget")
             page.shows("#backups", "ago) on n0", f"{self.to}, stream MISSING: failed; last good run none")
