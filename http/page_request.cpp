@@ -12,9 +12,10 @@ struct led_groups_request {
   bool is_wanted = false;
 };
 
-/// The option that marks a CONNZ as the question of another server's /clientz, which shows no JWTs.
+/// The options of a CONNZ that is the question of another server's /clientz, which shows no JWTs.
 struct clientz_request {
   bool is_one = false;
+  std::string search;
 };
 
 /// Reads a count of LEADERZ. Its error does not quote a number that is out of range.
@@ -38,7 +39,8 @@ struct json_record<led_groups_request> {
 template <>
 struct json_record<clientz_request> {
   static constexpr std::string_view go_name{};
-  static constexpr std::array fields{field<&clientz_request::is_one>("troupe_clientz")};
+  static constexpr std::array fields{field<&clientz_request::is_one>("troupe_clientz"),
+                                     field<&clientz_request::search>("troupe_search")};
 };
 
 template <>
@@ -111,6 +113,7 @@ page_answer answer_system_connz(std::string_view json, pages& from) {
   connz_options options;
   if (auto read = decode_options(json, {}, clientz, options); !read)
     return refused(400, read.error().context);
+  options.search = std::move(clientz.search);
   options.may_see_jwts = !clientz.is_one;
   const auto checked = check_connz(std::move(options));
   return as_answer(checked ? from.connz(*checked) : checked.error());

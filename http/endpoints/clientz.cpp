@@ -132,7 +132,7 @@ std::string clientz_question(const clientz_options& options) {
     w.member_if("user", asked.user);
     w.member_if("acc", asked.account);
     w.member_if("mqtt_client", asked.mqtt_client);
-    w.member_if("search", asked.search);
+    w.member_if("troupe_search", asked.search);
   });
 }
 

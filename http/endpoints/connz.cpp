@@ -179,7 +179,9 @@ connections choose(const connz_options& options, const observe::connections_snap
 
 result<connz_options> parse_connz(const query& params) {
   auto out = read_query<connz_options>(params);
-  return out ? check_connz(std::move(*out)) : out;
+  if (!out) return out;
+  out->search = params.get("search");
+  return check_connz(std::move(*out));
 }
 
 result<connz_options> check_connz(connz_options options) {

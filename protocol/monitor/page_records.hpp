@@ -92,8 +92,7 @@ struct json_record<connz_options> {
                                      page_field<&o::user>("user", "user"),
                                      page_field<&o::account>("acc", "acc"),
                                      page_field<&o::mqtt_client>("mqtt_client", "mqtt_client"),
-                                     page_field<&o::filter_subject>("filter_subject"),
-                                     page_field<&o::search>("search", "search")};
+                                     page_field<&o::filter_subject>("filter_subject")};
 };
 
 template <>

@@ -78,10 +78,11 @@ TEST_CASE("commands: a time is seconds or a duration", "[config]") {
 
 TEST_CASE("commands: cluster has bootstrap and status", "[config]") {
   CHECK(typed_command("cluster bootstrap 7")->verb == "found");
-  const auto status = typed_command("cluster --json status 8222 --may-stop");
+  const auto status = typed_command("cluster --json status 8222");
   REQUIRE(status);
   CHECK(status->name == "status");
   CHECK(status->target == "8222");
-  CHECK((status->json && status->may_stop));
+  CHECK((status->json && status->cluster));
+  CHECK_FALSE(typed_command("cluster status --may-stop"));
   CHECK(typed_command("cluster rescue status")->stream == "status");
 }

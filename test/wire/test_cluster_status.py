@@ -154,7 +154,7 @@ class Core(StatusCase):
         everybody = [("far", "app-3"), ("near", "app-2"), ("far", "app-1"), ("near", "app-0")]
         for server in near, far:
             wait_until(lambda s=server: clients(s, "sort=msgs_from") == (everybody, 4), "all clients")
-        for query, wanted in [("sort=msgs_from&offset=1&limit=2", (everybody[1:3], 4)), ("search=APP-1", ([everybody[2]], 1)),
+        for query, wanted in [("sort=msgs_from&offset=1&limit=2", (everybody[1:3], 4)), ("search=APP-3&limit=1", (everybody[:1], 1)),
                               ("sort=msgs_from&server=far&limit=1", (everybody[:1], 2)), ("acc=OTHER", ([], 0)), ("server=none", ([], 0))]:
             wait_until(lambda q=query, w=wanted: clients(near, q) == w, query)
         there = far.json("/connz?auth=1&subs=detail&search=app-3")
