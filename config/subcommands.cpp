@@ -35,9 +35,8 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
        "[<address>]",
        "Show the problems of a cluster, and a server's figures and links",
        address
-           + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem. It "
-             "is that of the one server, "
-             "or with --cluster that of all.\n"
+           + "Exit code: 0 no critical problem, 1 no answer, 2 wrong use, 3 a critical problem. "
+             "The code judges this server, or with --cluster every server.\n"
              "With --may-stop: 0 yes, 3 not yet, 4 only with --accept. <effects> is a list such as "
              "offline,lost: offline for one replica in files, no_quorum for two replicas, lost for "
              "one replica in memory.\n",
@@ -69,7 +68,7 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
       {"cluster",
        "<command> [<server>]",
        "Bootstrap, rescue or upgrade a JetStream cluster",
-       "status: shows a server's problems and its peers, as `troupe status` does.\n"
+       "status: the same as `troupe status --cluster`.\n"
        "bootstrap, or found: ends a server's wait for others. Use it on one server, and only if "
        "the missing ones have no streams of a cluster: two clusters with streams never merge.\n"
        "rescue <stream>|--all: a stream without a quorum goes on from its longest replica that is "

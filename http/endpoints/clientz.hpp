@@ -30,7 +30,7 @@ struct server_clients {
   std::uint64_t total = 0;
 };
 
-/// Takes the first of this server's own connections.
+/// Filters and sorts one server's connections, and keeps the first `offset + limit`.
 void keep_first_clients(const clientz_options& options, const observe::connections_snapshot& all,
                         server_clients& into);
 /// Reads an answer to `clientz_question`, and returns false if it is none. A JWT is not read: it

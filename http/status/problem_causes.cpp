@@ -102,7 +102,10 @@ void name_lost_routes(std::vector<server_problems>& servers, const std::set<std:
         names.try_emplace(address, p.link);
   for (server_problems& one : servers) {
     std::vector<reported_problem*> unnamed;
+    // A server that has seen a peer leave knows the route to it by name.
     std::set<std::string> left_over = away;
+    for (const std::string& seen : one.away)
+      left_over.erase(seen);
     for (const reported_problem& p : one.listed)
       if (has_kind(p, {problem_kind::jetstream_peer_down})
           && !std::ranges::contains(servers, p.link, &server_problems::server))

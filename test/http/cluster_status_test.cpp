@@ -147,6 +147,9 @@ TEST_CASE("cluster status: one server's word makes an absence planned, until it 
   CHECK(joined.away == std::set<std::string>{"c"});
   REQUIRE(joined.causes.size() == 1);
   CHECK(joined.causes[0].first.kind == "link_lost");
+  server_problems witness = restarted;
+  witness.away = {"c"};
+  CHECK(join_by_cause({witness}).causes.size() == 1); // its unnamed route leads elsewhere
   old.listed.push_back(told_by("a", "link_down", "c"));
   joined = join_by_cause({old, restarted});
   CHECK(joined.away.empty());
