@@ -1,6 +1,7 @@
-"""The disk below TMPDIR without a server, and the bytes that a process writes to disks."""
+"""The disk below TMPDIR without a server, and the bytes that a process or a device writes."""
 
 import contextlib
+import ctypes
 import os
 import pathlib
 import statistics
@@ -38,6 +39,25 @@ def disk_rate(mebibytes: int = 1000) -> float:
 def written_bytes(pid: int) -> int:
     """A page counts each time that it becomes dirty, so the figure does not wait for the write-back."""
     return int(pathlib.Path(f"/proc/{pid}/io").read_text().split("\nwrite_bytes:")[1].split()[0])
+
+
+def device_bytes(folder: str | os.PathLike[str]) -> int | None:
+    """Returns the bytes that the block device of `folder` has written, for any process. overlayfs, tmpfs and btrfs name no device."""
+    device = os.stat(folder).st_dev
+    try:
+        return int(pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6]) * 512
+    except FileNotFoundError:
+        return None
+
+
+def sync_file_system(folder: str | os.PathLike[str]) -> None:
+    """Writes out all that is cached for the file system of `folder`."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        if ctypes.CDLL(None, use_errno=True).syncfs(descriptor):
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), folder)
+    finally:
+        os.close(descriptor)
 
 
 def clean(folder: str, advice: int = os.POSIX_FADV_NORMAL) -> None:

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import runpy
 import shutil
 import subprocess
 import sys
@@ -47,6 +48,21 @@ class QuickBuild(unittest.TestCase):
                 done = python(tool, *(["--server"] if tool.name in ("dashboard", "pages") else []), quick, quick)
                 self.assertEqual(done.returncode, 2)
                 self.assertIn("is a quick build", done.stderr)
+
+
+class Trips(unittest.TestCase):
+    def test_a_share_has_a_minimum_and_trips_have_a_maximum(self):
+        trips = runpy.run_path(str(BENCH / "trips"))
+        for (name, figure), limit in trips["MUSTS"].items():
+            with self.subTest(name=name, figure=figure):
+                self.assertIn(name, trips["ROWS"])
+                verdicts = [trips["judge"](name, figure, limit * factor)[1] for factor in (0.99, 1, 1.01)]
+                self.assertEqual(verdicts, [False, True, True] if figure == trips["SHARE"] else [True, True, False])
+
+    def test_it_names_what_the_machine_lacks(self):
+        done = subprocess.run([sys.executable, "-B", BENCH / "trips", server_binary()], env={"PATH": str(BENCH)}, capture_output=True, text=True)
+        self.assertRegex(done.stderr, "^skipped: .*(root|mkfs)")
+        self.assertEqual(done.returncode, 77)
 
 
 class SlowSync(unittest.TestCase):
