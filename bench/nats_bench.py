@@ -40,13 +40,15 @@ class NatsBench:
             raise SystemExit("the nats tool is not in PATH, and could not be built; set NATS_CLI")
         self.tool: str = tool
 
-    def command(self, ports: int | list[int], words: str, messages: int, clients: int = 1) -> list[str]:
+    def command(self, ports: int | list[int], words: str, messages: int, clients: int = 1, payload: str = "") -> list[str]:
+        """`payload` names a file with the body of each message. Without it the tool sends zeros."""
         urls = ",".join(f"127.0.0.1:{port}" for port in (ports if isinstance(ports, list) else [ports]))
         return [self.tool, "--no-context", "-s", urls, "bench", *words.split(), "--no-progress",
-                "--msgs", str(messages), "--clients", str(clients)]
+                "--msgs", str(messages), "--clients", str(clients), *(["--payload", payload] if payload else [])]
 
-    def run(self, ports: int | list[int], words: str, messages: int, clients: int = 1) -> Result:
-        done = subprocess.run(self.command(ports, words, messages, clients), capture_output=True, text=True, check=False, timeout=PATIENCE)
+    def run(self, ports: int | list[int], words: str, messages: int, clients: int = 1, payload: str = "") -> Result:
+        done = subprocess.run(self.command(ports, words, messages, clients, payload), capture_output=True, text=True, check=False,
+                              timeout=PATIENCE)
         if done.returncode:
             raise SystemExit(f"nats bench {words} ended with {done.returncode}:\n{done.stderr}")
         return Result(figure(RATE, done.stdout), figure(MEDIAN, done.stdout))

@@ -105,9 +105,9 @@ class Bystanders:
 
 
 @contextlib.contextmanager
-def fresh(binary: str, monitor: bool = False) -> Iterator[Server]:
-    """A single server with JetStream, on its defaults."""
-    server = Server("-js", "-sd", "{dir}/store", binary=binary, monitor=monitor)
+def fresh(binary: str, monitor: bool = False, config: str | None = None) -> Iterator[Server]:
+    """A single server with JetStream, on its defaults unless `config` changes them."""
+    server = Server("-js", "-sd", "{dir}/store", binary=binary, monitor=monitor, config=config)
     try:
         yield server
     finally:

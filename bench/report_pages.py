@@ -8,9 +8,10 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from nodes import table_row
-from report_rows import GENERATOR, LATENCY, ROWS, TOOL, Figures
+from report_rows import DURABLE, GENERATOR, LATENCY, ROWS, SLOW, TOOL, Figures
 
-HEADINGS = {TOOL: "`nats bench`", GENERATOR: "our generator", LATENCY: "publish to delivery, 3 replicas"}
+HEADINGS = {TOOL: "`nats bench`", DURABLE: "`nats bench`, equal durability", SLOW: "`nats bench`, slow syncs",
+            GENERATOR: "our generator", LATENCY: "publish to delivery, 3 replicas"}
 PERCENTILES = {"p50_us": "p50", "p99_us": "p99", "p999_us": "p99.9"}
 UNITS = {"rate": " /s", "bytes": " B", "cpu_us": " µs", "disk": "", "disk_mb_s": "", **dict.fromkeys(PERCENTILES, " µs")}
 COSTS = {"cpu_us": "server CPU per message", "disk": "disk bytes per payload byte", "disk_mb_s": "MB/s written"}
@@ -60,7 +61,7 @@ def tables(lines: list[Line], names: list[str]) -> str:
 
 def chart(lines: list[Line], title: str) -> str:
     """Bars start at 1 on a logarithmic axis, so that half as good is as long as twice as good."""
-    left, right, width, step = 340, 790, 860, 22
+    left, right, width, step = 380, 830, 900, 22
     powers = [math.log2(ratio) for line in lines for ratio in line.ratios]
     low, high = math.floor(min([-1, *powers])), math.ceil(max([1, *powers]))
 

@@ -1,22 +1,26 @@
 """The rows of bench/report. Each run starts its own servers."""
 
 import contextlib
+import os
 import statistics
+import tempfile
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
 
-from disk import written_bytes
+from disk import device_bytes, sync_file_system, written_bytes
 from nats_bench import NatsBench
 from nodes import Nodes, cpu_seconds, fresh, run_load
-from slow_sync import refuse_undelayed
+from slow_sync import refuse_undelayed, with_slow_syncs
 
 # isort: split
 from harness.bulk import BulkClient
 from harness.fault_cluster import FaultCluster
 
-TOOL, GENERATOR, LATENCY = "bench", "load", "latency"
+TOOL, DURABLE, SLOW, GENERATOR, LATENCY = "bench", "durable", "slow", "load", "latency"
+TOOL_GROUPS = {TOOL, DURABLE, SLOW}
+SLOW_SYNC_MS = 2
 STREAM, SUBJECT = "benchstream", "bench"
 # As `nats bench --create` makes it, which has no flag for metadata.
 TOOL_STREAM = {"discard": "new", "max_bytes": 2**30, "allow_direct": True, "allow_batched": True}
@@ -31,6 +35,7 @@ class Run:
     load: str
     scale: float
     slow_syncs: bool
+    sync_always: bool = False
 
     def count(self, messages: int, clients: int = 1) -> int:
         return max(round(messages * self.scale / clients), 2) * clients
@@ -47,17 +52,23 @@ class Stream(NamedTuple):
 
 
 class Meter:
-    """The use of CPU and disk by all servers of a run, from construction on."""
+    """The use of CPU and disk by all servers of a run, from construction on. Their stores are in TMPDIR."""
 
     def __init__(self, pids: list[int]) -> None:
         self.pids = pids
-        self.cpu, self.written = sum(map(cpu_seconds, pids)), sum(map(written_bytes, pids))
+        self.written = self._written()
+        self.cpu = sum(map(cpu_seconds, pids))
+
+    def _written(self) -> int:
+        """Syncs, and returns the device's count of bytes, or without a device the servers' `write_bytes`."""
+        sync_file_system(tempfile.gettempdir())
+        count = device_bytes(tempfile.gettempdir())
+        return sum(map(written_bytes, self.pids)) if count is None else count
 
     def figures(self, rate: float, messages: int, stored_size: int = 0) -> Figures:
-        now = Meter(self.pids)
-        figures = {"rate": rate, "cpu_us": (now.cpu - self.cpu) * 1e6 / messages}
+        figures = {"rate": rate, "cpu_us": (sum(map(cpu_seconds, self.pids)) - self.cpu) * 1e6 / messages}
         if stored_size:
-            figures["disk"] = (now.written - self.written) / messages / stored_size
+            figures["disk"] = (self._written() - self.written) / messages / stored_size
             figures["disk_mb_s"] = figures["disk"] * stored_size * rate / 1e6
         return figures
 
@@ -67,12 +78,14 @@ def fresh_stream(run: Run, replicas: int, **config: Any) -> Iterator[Stream]:
     config.update(name=STREAM, subjects=[SUBJECT], num_replicas=replicas)
     with contextlib.ExitStack() as stack:
         if replicas == 1:
-            server = stack.enter_context(fresh(run.binary))
+            server = stack.enter_context(fresh(run.binary, config="jetstream { sync_interval: always }\n" if run.sync_always else None))
             with contextlib.closing(BulkClient(server)) as client:
                 client.call(f"STREAM.CREATE.{STREAM}", **config)
             stream = Stream([server.pid], [server.port], server.port)
         else:
-            nodes = stack.enter_context(FaultCluster(run.binary, proxied=False))
+            nodes = FaultCluster(run.binary, proxied=False)
+            nodes.cluster.sync_always = run.sync_always
+            stack.enter_context(nodes)
             nodes.api(f"STREAM.CREATE.{STREAM}", **config)
             nodes.wait_current(STREAM)
             stream = Stream(nodes.pids(), [at.port for at in nodes.addresses.values()], nodes.addresses[nodes.leader(STREAM)].port, nodes)
@@ -83,13 +96,14 @@ def fresh_stream(run: Run, replicas: int, **config: Any) -> Iterator[Stream]:
 
 
 def tool_publishes(run: Run, mode: str, replicas: int, messages: int, size: int = 128, clients: int = 1, starts: int = 1,
-                   **config: Any) -> Figures:
+                   zeros: bool = False, **config: Any) -> Figures:
     """The tool picks a node at random. Several `starts`, of `messages` each, keep a single pick from deciding the row."""
     tool, words, count = NatsBench(), f"js pub {mode} {SUBJECT} --size {size}", run.count(messages, clients)
-    with fresh_stream(run, replicas, **TOOL_STREAM, **config) as stream:
-        tool.run(stream.ports, words, run.count(WARM_UP))
+    with tempfile.NamedTemporaryFile(buffering=0) as payload, fresh_stream(run, replicas, **TOOL_STREAM, **config) as stream:
+        payload.write(bytes(size) if zeros else os.urandom(size))
+        tool.run(stream.ports, words, run.count(WARM_UP), payload=payload.name)
         meter = Meter(stream.pids)
-        rates = [tool.run(stream.ports, words, count, clients).rate for _ in range(starts)]
+        rates = [tool.run(stream.ports, words, count, clients, payload.name).rate for _ in range(starts)]
         return meter.figures(statistics.harmonic_mean(rates), count * starts, size)
 
 
@@ -156,20 +170,46 @@ def sync_row(replicas: int, clients: int, lazy: bool = False) -> Row:
                                     metadata={"troupe.sync": "lazy"} if lazy else {}))
 
 
-def async_row(replicas: int, size: int, batch: int, messages: int) -> Row:
+def async_row(replicas: int, size: int, batch: int, messages: int, zeros: bool = False) -> Row:
     title = f"{'3 replicas' if replicas > 1 else 'one node'}, `js pub async`, " + (f"{size >> 10} KiB" if size >> 10 else f"{size} B")
-    return Row(TOOL, title, partial(tool_publishes, mode=f"async --batch {batch}", replicas=replicas, messages=messages, size=size))
+    return Row(TOOL, title + " of zeros" * zeros,
+               partial(tool_publishes, mode=f"async --batch {batch}", replicas=replicas, messages=messages, size=size, zeros=zeros))
+
+
+def durable_row(row: Row, share: float) -> Row:
+    """Returns the row with `sync_interval: always` for both servers, and with that share of its messages."""
+    return Row(DURABLE, row.title, partial(measure_durable, row, share))
+
+
+def measure_durable(row: Row, share: float, run: Run) -> Figures:
+    return row.measure(replace(run, sync_always=True, scale=run.scale * share))
+
+
+def slow_row(row: Row, share: float) -> Row:
+    """Returns the row with slow syncs, and with that share of its messages."""
+    return Row(SLOW, row.title + ", equal durability" * (row.group == DURABLE), partial(measure_slow, row, share))
+
+
+def measure_slow(row: Row, share: float, run: Run) -> Figures:
+    """Under --slow-sync the syncs are slow already."""
+    work = partial(row.measure, replace(run, slow_syncs=True, scale=run.scale * share))
+    return work() if run.slow_syncs else with_slow_syncs(SLOW_SYNC_MS / 1000, work)
 
 
 ROWS = {
     **{f"r3-sync{clients}": sync_row(3, clients) for clients in (1, 16, 128)},
     "r3-async1k": async_row(3, 1024, 500, 60_000),
     "r3-async64k": async_row(3, 65_536, 50, 3000),
+    "r3-zeros64k": async_row(3, 65_536, 50, 3000, zeros=True),
     **{f"r3-lazy{clients}": sync_row(3, clients, lazy=True) for clients in (1, 16, 128)},
     **{f"r1-sync{clients}": sync_row(1, clients) for clients in (1, 16)},
     "r1-async128": async_row(1, 128, 500, 100_000),
     "r1-async16k": async_row(1, 16_384, 500, 20_000),
     "core": Row(TOOL, "one publisher to one subscriber, 128 B", tool_one_to_one),
+    **{f"always-r{replicas}-sync{clients}": durable_row(sync_row(replicas, clients), 0.5) for replicas in (1, 3) for clients in (1, 16)},
+    "always-r3-async1k": durable_row(async_row(3, 1024, 500, 60_000), 0.25),
+    "slow-r3-sync16": slow_row(sync_row(3, 16), 0.5),
+    "slow-always-r3-sync16": slow_row(durable_row(sync_row(3, 16), 0.5), 0.4),
     "1to1": Row(GENERATOR, "one publisher to one subscriber, 128 B", partial(one_to_one, servers=1, size=128)),
     "route": Row(GENERATOR, "one to one over a route, 16 B", partial(one_to_one, servers=2, size=16)),
     "stream": Row(GENERATOR, "one node, asynchronous publisher, 128 B", partial(stores, replicas=1)),

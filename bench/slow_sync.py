@@ -12,6 +12,8 @@ import socket
 import sys
 import time
 from collections import deque
+from collections.abc import Callable
+from concurrent.futures import ProcessPoolExecutor
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "deploy" / "lib"))
 from faults.disk import syscalls  # noqa: E402
@@ -43,6 +45,17 @@ def delay_syncs(seconds: float) -> None:
     with ours, theirs:
         multiprocessing.get_context("fork").Process(target=_hold, args=(theirs, seconds), daemon=True).start()
         syscalls.intercept(ours, HELD)
+
+
+def with_slow_syncs[T](seconds: float, work: Callable[[], T]) -> T:
+    """Returns the result of `work`, which runs in a child with slow syncs: a process cannot drop its filter."""
+    with ProcessPoolExecutor(1, multiprocessing.get_context("fork"), initializer=die_with_parent) as child:
+        return child.submit(_delayed, seconds, work).result()
+
+
+def _delayed[T](seconds: float, work: Callable[[], T]) -> T:
+    delay_syncs(seconds)
+    return work()
 
 
 def refuse_undelayed(pid: int) -> None:

@@ -9,12 +9,14 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 from xml.etree import ElementTree
 
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(BENCH))
 
+import report_rows  # noqa: E402
 from report_pages import chart, lines_of, tables  # noqa: E402
 
 # isort: split
@@ -36,6 +38,41 @@ class Pages(unittest.TestCase):
         lines = list(lines_of({"core": [[{}, {"rate": 2000}]]}))
         self.assertIn("| - | 2,000 /s | - |", tables(lines, ["a", "b"]))
         self.assertIn("no figure", ElementTree.fromstring(chart(lines, "a & b")).itertext())
+
+
+class Rows(unittest.TestCase):
+    def test_each_group_makes_one_table(self):
+        lines = list(lines_of({name: [[{}, {}]] for name in report_rows.ROWS}))
+        self.assertEqual(tables(lines, ["a", "b"]).count("times better"), len({row.group for row in report_rows.ROWS.values()}))
+        self.assertEqual(len({(line.heading, line.title) for line in lines}), len(lines))
+
+    def test_only_the_row_of_zeros_sends_zeros(self):
+        def run(ports, words, messages, clients=1, payload=""):
+            bodies.add(pathlib.Path(payload).read_bytes())
+            return mock.Mock(rate=1)
+
+        self.enterContext(mock.patch.multiple(report_rows, NatsBench=lambda: mock.Mock(run=run), fresh_stream=mock.MagicMock(), Meter=mock.Mock()))
+        for name, values in (("r3-async64k", 256), ("r3-zeros64k", 1)):
+            bodies = set()
+            report_rows.ROWS[name].measure(report_rows.Run("server", "load", 1, False))
+            self.assertEqual([(len(body), len(set(body))) for body in bodies], [(65_536, values)])
+
+    def test_equal_durability_reaches_the_servers(self):
+        def settings(run):
+            with report_rows.fresh_stream(run, replicas) as stream:
+                commands = [pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0") for pid in stream.pids]
+                return ["sync_interval: always" in pathlib.Path(words[words.index("-c") + 1]).read_text() for words in commands]
+
+        row = report_rows.durable_row(report_rows.Row(report_rows.TOOL, "", settings), 1)
+        for replicas in (1, 3):
+            self.assertEqual(row.measure(report_rows.Run(server_binary(), "load", 1, False)), [True] * replicas)
+
+    def test_disk_bytes_are_the_devices_or_else_the_servers(self):
+        for device, expected in (([1000, 1600], 3), ([None, None], 5)):
+            with mock.patch.multiple(report_rows, device_bytes=mock.Mock(side_effect=device), written_bytes=mock.Mock(side_effect=[0, 1000]),
+                                     sync_file_system=mock.DEFAULT) as mocks:
+                self.assertEqual(report_rows.Meter([os.getpid()]).figures(1, 2, 100)["disk"], expected)
+                self.assertEqual(mocks["sync_file_system"].call_count, 2)
 
 
 class QuickBuild(unittest.TestCase):
@@ -72,6 +109,12 @@ class SlowSync(unittest.TestCase):
                                 f"subprocess.run(['sync', '-d', {file.name!r}], check=True); print(time.monotonic() - began)")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertGreaterEqual(float(done.stdout), 0.5)
+
+    def test_a_slow_row_leaves_no_filter_behind(self):
+        done = python("-c", "import slow_sync\n"
+                            "def filters(): return int(open('/proc/self/status').read().split('Seccomp_filters:')[1].split()[0])\n"
+                            "before = filters(); print([slow_sync.with_slow_syncs(0.1, filters) - before for _ in range(2)], filters() - before)")
+        self.assertEqual(done.stdout, "[1, 1] 0\n", done.stderr)
 
     def test_a_file_that_syncs_by_itself_is_refused(self):
         done = python("-c", "import os, slow_sync; os.open(os.devnull, os.O_DSYNC); slow_sync.refuse_undelayed(os.getpid())")
