@@ -40,7 +40,7 @@ cluster_actor::behavior_type cluster_actor::make_behavior() {
       [this](const route_pong& route) {
         if (const route_entry* const link = links_.find(route.link)) {
           if (!link->server_id.empty() && topology_.has_dialed(route.link))
-            history_.admitted(route.link, topology_.name_of(route.link));
+            history_.admitted(route.link, topology_.name_of(route.link), link->server_id);
           topology_.on_pong(route.link, home().now());
         }
         arm();
@@ -142,7 +142,8 @@ void cluster_actor::admit(link_id id, const route_slot& slot) {
   if (link == nullptr) return;
   // The peer may still close a dialed route as a duplicate, and sends no reason. Such a route
   // counts as established only after its first PONG.
-  if (!topology_.has_dialed(id)) history_.admitted(id, topology_.name_of(id));
+  if (!topology_.has_dialed(id))
+    history_.admitted(id, topology_.name_of(id), topology_.server_at(id));
   // The border stands before the first line of interest passes.
   link->server_id = topology_.server_at(id);
   link->server_name = topology_.name_of(id);
@@ -268,7 +269,7 @@ void cluster_actor::on_introduced(const route_introduced& route) {
 void cluster_actor::on_info(const route_info& route) {
   const route_entry* const link = links_.find(route.link);
   if (link != nullptr && route.info->lame_duck && route.info->server_id == link->server_id)
-    history_.leaves(route.link);
+    history_.leaves(route.link, link->server_id);
   if (link != nullptr && topology_.on_news(route.link, *route.info, home().now()))
     links_.tell(route.link, repeat_interest{});
   arm();
@@ -283,7 +284,7 @@ void cluster_actor::on_down(const caf::down_msg& down) {
   // A route that times out before its first PONG was not refused, and may have carried messages.
   if (const auto* known = history_.of_link(gone->id);
       known != nullptr && !gone->server_id.empty() && why == closed_reason::stale_connection)
-    history_.admitted(gone->id, std::string(known->server));
+    history_.admitted(gone->id, std::string(known->server), gone->server_id);
   history_.ended(gone->id, why);
   topology_.on_closed(gone->id, home().now());
   arm();

@@ -264,6 +264,7 @@ void topology_core::occupy(link_id id, link_state& link, remote_server& remote, 
   port_.peers_changed();
   for (const peer_info& cluster : gateways_)
     port_.tell(id, cluster);
+  if (is_leaving_) announce_leave(id);
 }
 
 peer_info topology_core::introduction(link_id id, const route_slot& slot) const {
@@ -421,10 +422,15 @@ void topology_core::set_gateways(std::vector<peer_info> clusters) {
 }
 
 void topology_core::leave() {
+  is_leaving_ = true;
+  for (const auto& [id, other] : peers_.all())
+    if (!other.slots.empty()) announce_leave(other.slots.begin()->second.route);
+}
+
+void topology_core::announce_leave(link_id id) {
   peer_info word = settings_.self;
   word.lame_duck = true;
-  for (const auto& [id, other] : peers_.all())
-    if (!other.slots.empty()) port_.tell(other.slots.begin()->second.route, word);
+  port_.tell(id, word);
 }
 
 // -- life and end of a route ----------------------------------------------------------------------

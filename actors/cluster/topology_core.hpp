@@ -103,6 +103,7 @@ private:
   void occupy(link_id id, link_state& link, remote_server& remote, bool confirmed, nanos now);
   void spread_word(const link_state& link);
   void seek(const peer_info& server, nanos now);
+  void announce_leave(link_id id);
   void remind(remote_server& remote);
   void gossip_to(remote_server& remote, const peer_info& word);
   bool do_both_pin(const remote_server& remote, std::string_view other_id,
@@ -121,6 +122,7 @@ private:
   std::vector<peer_info> gateways_;
   uint64_t last_link_ = 0;
   bool has_logged_alone_ = false; // since the last peer
+  bool is_leaving_ = false;
 };
 
 } // namespace troupe::cluster

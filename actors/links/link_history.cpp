@@ -36,17 +36,18 @@ void link_history::answered(link_id link, std::string_view server_name) {
   if (it != links_.end() && !server_name.empty()) name(it->second, server_name);
 }
 
-void link_history::admitted(link_id link, std::string_view server_name) {
+void link_history::admitted(link_id link, std::string_view server_name,
+                            std::string_view server_id) {
   open_link& l = links_[link];
   l.admitted = true;
   name(l, server_name);
-  l.of->is_leaving = false;
+  if (l.of->leaving_id != server_id) l.of->leaving_id.clear();
   l.of->losses_when_last_admitted = l.of->losses;
 }
 
-void link_history::leaves(link_id link) {
+void link_history::leaves(link_id link, std::string_view server_id) {
   const auto it = links_.find(link);
-  if (it == links_.end() || std::exchange(it->second.of->is_leaving, true)) return;
+  if (it == links_.end() || !std::exchange(it->second.of->leaving_id, server_id).empty()) return;
   // The word comes on one connection, and the end of the others may overtake it.
   record& server = *it->second.of;
   server.planned_losses += server.losses - server.losses_when_last_admitted;
@@ -73,7 +74,7 @@ void link_history::ended(link_id link, closed_reason why) {
     return;
   const open_link& was = node.mapped();
   was.of->losses += was.admitted ? 1 : 0;
-  was.of->planned_losses += was.admitted && was.of->is_leaving ? 1 : 0;
+  was.of->planned_losses += was.admitted && !was.of->leaving_id.empty() ? 1 : 0;
   was.of->last_error = was.complaint.empty() ? std::string(to_text(why)) : was.complaint;
 }
 
@@ -91,7 +92,7 @@ const link_history::record* link_history::of_address(std::string_view address) c
 std::vector<std::string> link_history::leavers() const {
   std::vector<std::string> names;
   for (const auto& one : records_)
-    if (one->is_leaving) names.push_back(one->server);
+    if (!one->leaving_id.empty()) names.push_back(one->server);
   return names;
 }
 

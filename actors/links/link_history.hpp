@@ -26,7 +26,7 @@ public:
     uint64_t losses = 0;
     uint64_t planned_losses = 0; // of those, the ones by lame duck mode
     uint64_t losses_when_last_admitted = 0;
-    bool is_leaving = false; // or has left; until its next connection
+    std::string leaving_id; // of its process that is in lame duck mode, or has left by it
     std::string last_error;
   };
 
@@ -36,9 +36,9 @@ public:
   void dialed(link_id link, std::string_view address);
   /// A server has told its name, though the connection may turn out to be needless.
   void answered(link_id link, std::string_view server_name);
-  void admitted(link_id link, std::string_view server_name);
-  /// The server at the other end has entered lame duck mode.
-  void leaves(link_id link);
+  void admitted(link_id link, std::string_view server_name, std::string_view server_id);
+  /// The server at the other end has entered lame duck mode, which lasts as long as its id.
+  void leaves(link_id link, std::string_view server_id);
   /// The other end, or this one, says what is wrong; the connection's end follows.
   void complained(link_id link, std::string_view text);
   /// The connection is over, or it never came to be. Needless ones leave no trace.

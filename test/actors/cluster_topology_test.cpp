@@ -454,6 +454,13 @@ TEST_CASE("topology: a server in lame duck mode is not dialed again when it leav
   CHECK(m.at(1h).empty());
 }
 
+TEST_CASE("topology: a peer that arrives during lame duck mode hears of it", "[cluster]") {
+  recorded_topology m(server_m());
+  m.core.leave();
+  m.arrive(peer_named("A"));
+  CHECK(m.events() == lines{"admit 0 #1", "tell of M 0 #1"});
+}
+
 TEST_CASE("topology: a configured route is missing until its server has one", "[cluster]") {
   recorded_topology t(server_m_dialing("10.0.0.9:6222"));
   t.core.start(t.now);

@@ -208,20 +208,21 @@ TEST_CASE("clientz: a peer that knows no search is filtered here, and no JWT pas
 TEST_CASE("link history: lame duck mode explains the losses around its word", "[http]") {
   using links::link_id;
   links::link_history history;
-  const auto connect = [&](std::initializer_list<unsigned> ids) {
+  const auto connect = [&](std::initializer_list<unsigned> ids, const char* process = "B1") {
     for (const unsigned id : ids)
-      history.admitted(link_id{id}, "b");
+      history.admitted(link_id{id}, "b", process);
   };
   connect({1});
   history.ended(link_id{1}, closed_reason::client_closed);
-  connect({2, 3, 4});
+  connect({2, 3});
   history.ended(link_id{2}, closed_reason::client_closed);
-  history.leaves(link_id{3});
-  history.leaves(link_id{3});
+  history.leaves(link_id{3}, "B1");
+  history.leaves(link_id{3}, "B1");
+  connect({4}); // its pool was still growing
   history.ended(link_id{3}, closed_reason::client_closed);
   history.ended(link_id{4}, closed_reason::client_closed);
   CHECK(history.leavers() == std::vector<std::string>{"b"});
-  connect({5, 6});
+  connect({5, 6}, "B2");
   CHECK(history.leavers().empty());
   history.ended(link_id{5}, closed_reason::client_closed);
   CHECK(history.of_link(link_id{6})->losses == 5);
