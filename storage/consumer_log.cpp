@@ -34,6 +34,11 @@ void consumer_job::offer(journal& shared) {
   if (sync_ && written_.in && written_.in->named) shared.offer(*written_.in);
 }
 
+result<void> consumer_job::prepare_sync(sync_list& list) {
+  file_->list_sync(written_, sync_, list);
+  return {};
+}
+
 result<void> consumer_job::sync() { return file_->sync(written_, sync_); }
 
 result<void> consumer_job::finish() {

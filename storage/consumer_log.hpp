@@ -37,6 +37,7 @@ class consumer_job {
 public:
   result<void> write();
   void offer(journal& shared);
+  result<void> prepare_sync(sync_list& list);
   result<void> sync();
   result<void> finish();
   void abandon() { file_->close(); }

@@ -67,6 +67,21 @@ result<void> sync_or_fail(Job& job, commit_observer* observer) {
   }
 }
 
+/// Leaves each file's result to the sync() of its jobs.
+void sync_files_together(std::span<commit_entry> entries, journal* shared,
+                         commit_observer* observer) {
+  sync_list list;
+  run_phase(entries, observer,
+            [&](auto& job, const commit_lane& /*lane*/) { return job.prepare_sync(list); });
+  bool are_durable = false;
+  try {
+    are_durable = list.sync();
+  } catch (...) {
+    report_exception(observer);
+  }
+  if (!are_durable && shared != nullptr) shared->distrust_files();
+}
+
 } // namespace
 
 void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve* reserve,
@@ -92,6 +107,7 @@ void commit_group(std::span<commit_entry> entries, journal* shared, disk_reserve
   if (shared != nullptr)
     offer_all(entries, *shared, reserve == nullptr || !reserve->is_full(), observer);
 
+  sync_files_together(entries, shared, observer);
   bool lacks_space = false;
   run_phase(entries, observer, [&](auto& job, const commit_lane& /*lane*/) {
     auto done = sync_or_fail(job, observer);

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
 #include "storage/data_key.hpp"
+#include "storage/files/sync_round.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -191,21 +193,65 @@ result<void> journal::add_entry(shared_file& target) {
   format::put_fixed(entries_, crc32c(body));
   format::put_fixed(entries_, static_cast<uint32_t>(body.size()));
   entries_ += body;
-  if (current_.covered.insert(target.path).second) current_.unsynced.push_back(target.path);
+  covered_file& covered = current_.covered[target.path];
+  if (covered.ranges.empty()) current_.unsynced.push_back(target.path);
+  // A file is replaced only by a durable one.
+  if (covered.ranges.empty() || covered.identity != *identity)
+    covered = {target.handle, *identity, {}};
+  if (covered.ranges.empty() || covered.ranges.back().end != target.durable)
+    covered.ranges.push_back({target.durable, target.durable});
+  covered.ranges.back().append(*bytes);
+  return {};
+}
+
+result<void> journal::read_back(const std::string& path, file& in, const covered_file& covered) {
+  const auto identity = identity_of(in);
+  if (!identity) return identity.error();
+  if (*identity != covered.identity) return {};
+  for (const summed_range& range : covered.ranges)
+    if (auto done = range.check(in, path); !done) return done;
+  return {};
+}
+
+result<void> journal::sync_last(part& full, size_t count) {
+  struct due_file {
+    const std::string& path;
+    std::shared_ptr<file> handle;
+    bool was_closed;
+  };
+  std::vector<due_file> due;
+  std::vector<file*> handles;
+  size_t taken = 0;
+  for (; taken < count; ++taken) {
+    const std::string& path = full.unsynced[full.unsynced.size() - 1 - taken];
+    // A descriptor reports an error once, and the stream's own one has to do that for the stream.
+    const auto opened = files_.open(path);
+    if (!opened && opened.error().code == errc::not_found) continue;
+    if (!opened && taken == 0) return opened.error();
+    if (!opened) break;
+    due.push_back({path, *opened, full.covered.at(path).handle.expired()});
+    handles.push_back(opened->get());
+  }
+  const bool was_distrusted = std::exchange(is_distrusted_, true); // also after an exception
+  const std::vector<result<void>> results = files_.sync_all(handles);
+  for (size_t i = 0; i < due.size(); ++i) {
+    const auto& [path, handle, was_closed] = due[i];
+    auto done =
+        results[i] && was_closed ? read_back(path, *handle, full.covered.at(path)) : results[i];
+    if (!done) return done;
+  }
+  is_distrusted_ = was_distrusted;
+  for (; taken > 0; --taken, full.unsynced.pop_back())
+    full.covered.at(full.unsynced.back()) = {};
   return {};
 }
 
 result<void> journal::retire(part& full, size_t left) {
   if (!health_ || full.log.path.empty()) return health_;
-  for (; full.unsynced.size() > left; full.unsynced.pop_back()) {
-    const auto opened = files_.open(full.unsynced.back());
-    if (!opened && opened.error().code != errc::not_found) return opened.error();
-    if (!opened) continue;
-    if (auto done = (*opened)->sync_data(); !done) {
-      distrust_files();
+  while (full.unsynced.size() > left)
+    if (auto done = sync_last(full, std::min(full.unsynced.size() - left, max_parallel_syncs));
+        !done)
       return done;
-    }
-  }
   if (!full.unsynced.empty()) return {};
   if (auto done = remove_file(files_, full.log.path); !done) return done;
   full = {};
@@ -232,17 +278,18 @@ result<void> journal::replay() {
 
 bool journal::retire_some(size_t files) {
   if (is_distrusted_) return clear() && !is_empty();
-  // A part that takes entries must keep all of its files in `unsynced`.
+  // The files of a part that takes entries would return to `unsynced`.
   if (previous_.log.path.empty()) previous_ = std::exchange(current_, {});
   const size_t left = previous_.unsynced.size() - std::min(files, previous_.unsynced.size());
-  return noted(retire(previous_, left)) && !is_empty();
+  const bool is_done = static_cast<bool>(noted(retire(previous_, left)));
+  return (is_distrusted_ ? static_cast<bool>(clear()) : is_done) && !is_empty();
 }
 
 result<void> journal::forget(const std::string& directory) {
   const std::string prefix = directory + "/";
   for (const part* one : {&previous_, &current_}) {
     const auto found = one->covered.lower_bound(prefix);
-    if (found != one->covered.end() && found->starts_with(prefix)) return clear();
+    if (found != one->covered.end() && found->first.starts_with(prefix)) return clear();
   }
   return {};
 }

@@ -8,8 +8,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -63,12 +64,20 @@ public:
   result<void> forget(const std::string& directory);
 
 private:
+  /// What a part has of one file, since that file's last sync by the journal.
+  struct covered_file {
+    /// Expires when the file is closed. The system may then forget a failed write-back together
+    /// with the bytes, so the ranges have to be read back.
+    std::weak_ptr<file> handle;
+    uint32_t identity = 0;
+    std::vector<summed_range> ranges;
+  };
   /// One file of the journal.
   struct part {
     shared_file log;
     uint64_t salt = 0;
-    std::set<std::string> covered;     // all files that it has bytes of
-    std::vector<std::string> unsynced; // those that still rely on it
+    std::map<std::string, covered_file> covered; // all files that it has bytes of
+    std::vector<std::string> unsynced;           // those that still rely on it
   };
 
   result<void> begin_part();
@@ -76,6 +85,9 @@ private:
   result<void> write_offered();
   /// Syncs files until `left` rely on the part; with none left it is removed.
   result<void> retire(part& full, size_t left);
+  /// Syncs the last `count` of those files side by side, or fewer if descriptors are short.
+  result<void> sync_last(part& full, size_t count);
+  static result<void> read_back(const std::string& path, file& in, const covered_file& covered);
   result<void> replay();
   result<void> noted(result<void> how);
 

@@ -1,9 +1,11 @@
 #include "storage/write_job.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <string>
 #include <utility>
 
+#include "protocol/exception_text.hpp"
 #include "storage/files/deferred_file.hpp"
 #include "storage/group_commit.hpp"
 #include "storage/journal.hpp"
@@ -36,18 +38,6 @@ result<void> write_job::allocate(shared_file& target, uint64_t end) {
   return allocate_to(end);
 }
 
-/// The sync of a block that was written before changes no metadata, which on a journaling file
-/// system saves a second flush.
-result<void> write_job::write_zeros_ahead(shared_file& target) {
-  static const std::string zeros(least_step_bytes, '\0');
-  const uint64_t from = std::max(target.zeroed, target.end);
-  if (from >= target.end + zeros.size() / 8 || from >= target.allocated) return {};
-  const auto part = std::string_view{zeros}.substr(0, target.allocated - from);
-  target.zeroed = from + part.size();
-  const auto done = write_part(*target.handle, from, part);
-  return is_no_space(done) ? result<void>{} : done;
-}
-
 result<void> write_job::write(const write_step& step) {
   shared_file& target = *step.target;
   if (step.create) {
@@ -64,8 +54,7 @@ result<void> write_job::write(const write_step& step) {
   if (leaves_unsynced_ && !step.pieces.empty()) target.note_unsynced(step.offset, step.pieces);
   target.end = step.end;
   target.allocated = std::max(target.allocated, target.end);
-  if (target.allocated - target.end > step.most_ahead) return target.cut();
-  return zeros_ahead_ && &target == active_ ? write_zeros_ahead(target) : result<void>{};
+  return target.allocated - target.end > step.most_ahead ? target.cut() : result<void>{};
 }
 
 result<void> write_job::write() {
@@ -79,6 +68,20 @@ result<void> write_job::write() {
 void write_job::offer(journal& shared) {
   for (const auto& target : syncs_)
     if (target.get() == active_) shared.offer(*target);
+}
+
+result<void> write_job::prepare_sync(sync_list& list) {
+  for (const auto& target : syncs_) {
+    const uint64_t bytes = target->end - target->durable;
+    if (bytes == 0 || !list.add(*files_->system, *target)) continue;
+    if (auto done = target->open(*files_->system); !done) return done;
+    if (most_ahead_ == 0 || target.get() != active_) continue;
+    if (auto done = target->zeros.before_sync(*files_->system, *target->handle, bytes, target->end,
+                                              target->allocated);
+        !done)
+      return done;
+  }
+  return {};
 }
 
 result<void> write_job::sync() {
@@ -124,6 +127,13 @@ result<void> write_job::finish() {
 void write_job::abandon() {
   active_ = nullptr;
   close_files();
+  // The stream's next opening completes the erasure, which a replay of the journal would undo.
+  if (erases_.empty() || journal_ == nullptr) return;
+  try {
+    (void)journal_->forget(files_->directory);
+  } catch (...) {
+    journal_->give_up(exception_text(std::current_exception()));
+  }
 }
 
 result<void> write_job::run() {

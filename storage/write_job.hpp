@@ -40,6 +40,9 @@ public:
   void offer(journal& shared);
   /// finish() removes erased messages from this journal too.
   void erase_from(journal& shared) { journal_ = &shared; }
+  /// Optional, after the journal's commit(): lists the files that sync() would sync, and writes
+  /// zeros ahead of small syncs.
+  result<void> prepare_sync(sync_list& list);
   /// Makes durable what was written. Does nothing for a job that may be synced later.
   result<void> sync();
   /// What had to wait for the sync: saves ids, overwrites erased messages, removes superfluous
@@ -84,7 +87,6 @@ private:
   result<void> write(const write_step& step);
   void close_files();
   result<void> allocate(shared_file& target, uint64_t end);
-  static result<void> write_zeros_ahead(shared_file& target);
 
   std::shared_ptr<const stream_files> files_;
   journal* journal_ = nullptr;
@@ -108,7 +110,7 @@ private:
   const shared_file* active_ = nullptr; // the others are closed at the end
   bool has_messages_ = false;
   bool leaves_unsynced_ = false; // on a disk
-  bool zeros_ahead_ = false, is_frugal_ = false;
+  bool is_frugal_ = false;
   bool full_ = false;
 };
 

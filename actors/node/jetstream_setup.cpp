@@ -68,13 +68,14 @@ void log_store(const jetstream::manager_parts& parts) {
   log::info("  Max Storage:     {}", size(parts.catalog->usage->disk));
   log::info("  Store Directory: \"{}\"", directory);
   const std::chrono::nanoseconds interval = parts.tools->sync_interval;
-  const auto time = storage::probe_sync_time(*parts.storage->disk, directory);
+  const auto& probe = parts.storage->probe;
   log::info("  Sync:            {}; {}",
             interval.count() == 0
                 ? "before each PubAck (sync_interval: always)"
                 : "every " + observe::format_span(interval) + ", after the PubAck (sync_interval)",
-            time ? "a sync takes " + observe::format_span(*time)
-                 : "its time is unknown: " + time.error().context);
+            probe ? "a sync takes " + observe::format_span(probe->time)
+                        + (probe->gains_by_zeros ? "" : ", with or without zeros ahead")
+                  : "its time is unknown: " + probe.error().context);
 }
 
 void apply_feature_flags(jetstream::subject_formats& formats,

@@ -258,9 +258,9 @@ void group_member::checkpoint(log_position durable, std::string state, bool forg
   wake_soon();
 }
 
-log_position group_member::propose_applied(std::string body) {
+log_position group_member::propose_applied(std::string body, std::uint64_t publishes) {
   wake_soon();
-  return core_.propose_applied(std::move(body));
+  return core_.propose_applied(std::move(body), publishes);
 }
 
 log_position group_member::propose(std::string body) {

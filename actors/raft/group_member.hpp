@@ -151,8 +151,9 @@ public:
   bool take_win_in_doubt() { return core_.take_win_in_doubt(); }
   /// Appends a command that the owner has already carried out, so it counts as applied. Only while
   /// `may_serve`. If the member then ceases to lead before it is committed, the owner must rewind.
-  /// Like `propose` it throws `std::length_error` beyond `group_limits::entry`.
-  log_position propose_applied(std::string body);
+  /// Like `propose` it throws `std::length_error` beyond `group_limits::entry`. So many
+  /// `publishes` are answered at its commit.
+  log_position propose_applied(std::string body, std::uint64_t publishes = 0);
   /// Appends a command that `next_command` will bring once it is committed. Only while it leads.
   log_position propose(std::string body);
   /// Starts a round of acks, without a write, and returns its number. Once `confirmed_round`

@@ -16,6 +16,10 @@ namespace {
 constexpr core_time hand_over_patience = std::chrono::seconds{1};
 constexpr core_time timeout_now_interval = std::chrono::milliseconds{100};
 constexpr core_time longest_gathering = std::chrono::milliseconds{2};
+/// No beat leaves meanwhile.
+constexpr core_time max_wait_for_commit = group_beat / 4;
+/// A reactor's timers have ticks of a millisecond, which could cost more than a faster sync.
+constexpr core_time min_sync_for_waits = std::chrono::microseconds{700};
 
 } // namespace
 
@@ -60,12 +64,13 @@ log_position leader_role::append(entry_kind kind, std::string body) {
 }
 
 // An entry that no follower can get would block all later ones, for as long as this member leads.
-log_position leader_role::propose(std::string body) {
+log_position leader_role::propose(std::string body, std::uint64_t publishes) {
   if (body.size() > context_.limits.entry)
     throw std::length_error("a change of " + std::to_string(body.size())
                             + " bytes is too large to replicate, and is dropped");
   const log_position at = append(entry_kind::command, std::move(body));
   last_command_ = at.index;
+  batches_.on_publishes(publishes);
   return at;
 }
 
@@ -124,7 +129,7 @@ bool leader_role::is_current(const follower_progress& follower) const {
 }
 
 core_time leader_role::deadline() const {
-  if (is_gathering_) return next_batch_by_;
+  if (gathering_until_ != never) return gathering_until_;
   core_time first = is_handing_over() ? std::min(hand_over_ends_, next_timeout_now_) : never;
   for (const follower_progress& follower : followers_)
     first = std::min(first, follower.deadline());
@@ -184,7 +189,7 @@ void leader_role::hurry(node_id node) {
   follower_progress* follower = find(node);
   if (follower == nullptr || !follower->is_deferred()) return;
   follower->hurry();
-  next_batch_by_ = {};
+  is_hurried_ = true;
 }
 
 void leader_role::commit() {
@@ -320,16 +325,42 @@ void leader_role::decide(core_time now) {
   change_members(now);
 }
 
-bool leader_role::saves_work() const {
-  return context_.is_short_of_cpu && is_established() && !is_handing_over()
-         && context_.reluctant == reluctance::none && !context_.log.is_in_doubt();
+bool leader_role::may_delay() const {
+  return is_established() && !is_handing_over() && context_.reluctant == reluctance::none
+         && !context_.log.is_in_doubt();
 }
 
-bool leader_role::gathers(core_time now) const {
+void leader_role::follow_batch(core_time now) {
   const member_log& log = context_.log;
-  return saves_work() && log.committed() < batch_end_ && batch_end_ < log.last().index
-         && now < next_batch_by_ && log.has_only_entries_to_write()
-         && log.tail().weight(batch_end_, log.last().index) < most_gathered_bytes;
+  if (timed_end_ != log_index{} && log.durable() >= timed_end_) {
+    batches_.on_sync(log.is_lazy() ? core_time{} : now - timed_since_);
+    timed_end_ = {};
+  }
+  if (log.committed() >= batch_end_ && std::exchange(is_in_flight_, false)) batches_.on_commit(now);
+}
+
+void leader_role::begin_batch(core_time now) {
+  batches_.on_batch(now);
+  batch_sent_at_ = now;
+  is_in_flight_ = true;
+  if (timed_end_ != log_index{} || !context_.has_log) return;
+  timed_end_ = batch_end_;
+  timed_since_ = now;
+}
+
+core_time leader_role::gathers_until(core_time now) {
+  const member_log& log = context_.log;
+  if (!may_delay() || is_hurried_ || batch_end_ >= log.last().index
+      || !log.has_only_entries_to_write()
+      || log.tail().weight(batch_end_, log.last().index) >= most_gathered_bytes)
+    return now;
+  const bool awaits_publishers = batches_.sync_time() >= min_sync_for_waits
+                                 && batches_.publishes_in_batch() > 0 && !batches_.is_paused(now);
+  if (!is_in_flight_) return awaits_publishers && batches_.holds(now) ? batches_.hold_until() : now;
+  const core_time for_syncs =
+      awaits_publishers ? std::min(2 * batches_.sync_time(), max_wait_for_commit) : core_time{};
+  return batch_sent_at_
+         + std::max(for_syncs, context_.is_short_of_cpu ? longest_gathering : core_time{});
 }
 
 /// Those that have acked sooner make a quorum with the leader, whose own disk keeps up. Without a
@@ -345,11 +376,16 @@ bool leader_role::is_spare(const follower_progress& follower) const {
 }
 
 bool leader_role::send(core_time now) {
-  is_gathering_ = gathers(now);
-  if (is_gathering_) return false;
+  follow_batch(now);
+  if (is_in_flight_ && now >= gathering_until_ && !batches_.is_paused(now))
+    batches_.on_late_commit(now);
+  gathering_until_ = gathers_until(now);
+  if (now < gathering_until_) return false;
+  gathering_until_ = never;
+  is_hurried_ = false;
   const log_index last = context_.log.last().index;
   const bool is_new_batch = std::exchange(batch_end_, last) != last;
-  if (is_new_batch) next_batch_by_ = now + longest_gathering;
+  if (is_new_batch) begin_batch(now);
   const log_index held = context_.has_log && has_lagging_voter() ? log_index{} : held_by_all();
   const leader_facts facts{held, round_, is_established(), is_idle(), is_new_batch};
   for (follower_progress& follower : followers_)

@@ -10,6 +10,7 @@
 
 #include "actors/raft/follower_progress.hpp"
 #include "actors/raft/member_context.hpp"
+#include "storage/batch_core.hpp"
 
 namespace troupe::raft {
 
@@ -43,7 +44,8 @@ public:
   bool is_resting() const;
   bool do_all_follow() const;
 
-  log_position propose(std::string body);
+  /// `publishes`: so many answers wait for the entry.
+  log_position propose(std::string body, std::uint64_t publishes);
   void set_round(std::uint64_t round) { round_ = round; }
   bool want_voters(std::vector<node_id> voters, std::vector<node_id> observers);
   bool hand_over(node_id to, core_time now);
@@ -61,8 +63,13 @@ public:
 private:
   bool is_established() const { return context_.log.committed() >= first_index_; }
   bool is_idle() const;
-  bool saves_work() const;
-  bool gathers(core_time now) const;
+  bool may_delay() const;
+  bool saves_work() const { return context_.is_short_of_cpu && may_delay(); }
+  void begin_batch(core_time now);
+  /// Notes that the newest batch is written, or committed.
+  void follow_batch(core_time now);
+  /// Returns until when new entries wait for more; not after `now` if they leave at once.
+  core_time gathers_until(core_time now);
   bool is_spare(const follower_progress& follower) const;
   bool has_wanted_members() const;
   template <class Standing>
@@ -84,11 +91,16 @@ private:
   log_index first_index_, last_command_{};
   log_index commit_at_beat_, commit_a_beat_ago_;
   std::uint64_t round_;
+  storage::batch_core batches_;
   log_index batch_end_{}; // of the newest batch
-  core_time next_batch_by_{};
-  bool is_gathering_ = false;
-  std::vector<node_id> wanted_;    // sorted; empty: no wish
-  std::vector<node_id> observers_; // sorted; learners for good
+  core_time batch_sent_at_{};
+  log_index timed_end_{}; // of the batch whose write is being timed, if any
+  core_time timed_since_{};
+  core_time gathering_until_ = never; // while entries wait
+  bool is_in_flight_ = false;         // the newest batch
+  bool is_hurried_ = false;           // the next one
+  std::vector<node_id> wanted_;       // sorted; empty: no wish
+  std::vector<node_id> observers_;    // sorted; learners for good
   node_id successor_{}, called_{};
   log_index called_at_{};
   core_time hand_over_ends_{}, next_timeout_now_{};

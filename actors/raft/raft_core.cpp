@@ -450,12 +450,12 @@ bool raft_core::may_serve() const {
 
 log_position raft_core::propose(std::string body) {
   invariant(is_leader());
-  return leader_->propose(std::move(body));
+  return leader_->propose(std::move(body), 0);
 }
 
-log_position raft_core::propose_applied(std::string body) {
+log_position raft_core::propose_applied(std::string body, std::uint64_t publishes) {
   invariant(is_established() && applied_.index >= leader_->last_command());
-  applied_ = propose(std::move(body));
+  applied_ = leader_->propose(std::move(body), publishes);
   return applied_;
 }
 

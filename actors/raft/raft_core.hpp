@@ -97,7 +97,7 @@ public:
   bool may_serve() const;
   bool take_win_in_doubt() { return std::exchange(has_won_in_doubt_, false); }
   log_position propose(std::string body);
-  log_position propose_applied(std::string body);
+  log_position propose_applied(std::string body, std::uint64_t publishes = 0);
   std::uint64_t begin_round();
   std::uint64_t confirmed_round() const { return confirmed_round_; }
   /// False: nothing has changed.

@@ -67,7 +67,7 @@ enum class route_load : std::uint8_t {
 /// election still has to come before held publishes give up.
 inline constexpr std::uint64_t beats_per_congested_beat = 3;
 
-/// A leader that is short of CPU holds no larger batch back.
+/// A leader holds no larger batch back.
 inline constexpr std::uint64_t most_gathered_bytes = 256 << 10;
 
 /// An idle group rests: its leader asks for so many beats of patience, as for a large append, and

@@ -18,6 +18,7 @@ struct lane_spec {
 
 inline constexpr auto lane_table = std::to_array<lane_spec>({
     {"commit", "a write", 1, 0, 10},
+    {"sync", "a sync beside those of a commit", 15, 1024, 10},
     {"raft-log", "a write for all replicated streams", 1, 16, 10},
     {"raft-read", "a read of the Raft log", 1, 1 << 20, 10},
     {"raft-peers", "a write of the peers' positions", 1, 16, 30},

@@ -291,8 +291,11 @@ result<void> consumer_file::append() {
 }
 
 result<void> consumer_file::sync(const written& what, bool now) {
-  if (!what.in || (what.in->named && !now)) return {};
-  return what.in->sync(files_);
+  return what.needs_sync(now) ? what.in->sync(files_) : result<void>{};
+}
+
+void consumer_file::list_sync(const written& what, bool now, sync_list& list) {
+  if (what.needs_sync(now)) list.add(files_, *what.in);
 }
 
 /// Without a sync, and a failure is no error: a torn record is cut off.

@@ -59,6 +59,8 @@ public:
     std::shared_ptr<life> in; // null if nothing was written
     bool full = false;
     bool closes = false;
+
+    bool needs_sync(bool now) const { return in && (now || !in->named) && in->durable != in->end; }
   };
   /// How a job frees space. A log is replaced once it has doubled, or `fully` if it has changed.
   enum class shrinking : uint8_t { none, lightly, fully };
@@ -67,6 +69,8 @@ public:
   result<written> write(std::string& record, shrinking shrinks = shrinking::none);
   /// `now`: also if it need not be durable yet.
   result<void> sync(const written& what, bool now);
+  /// Lists the file if that call would sync it.
+  void list_sync(const written& what, bool now, sync_list& list);
   /// Gives a new file its name. `vouches`: appends an empty record if the last one is durable and
   /// none says so, since damage to that one would pass for a torn write.
   result<void> finish(const written& what, bool vouches = false);

@@ -1,6 +1,9 @@
 #include "storage/files/file_system.hpp"
 
 #include <charconv>
+#include <exception>
+
+#include "protocol/exception_text.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -16,6 +19,22 @@ result<void> file::append_durably(std::span<const iovec> pieces, uint64_t offset
   if (auto done = write_at(pieces, offset); !done) return done;
   const auto synced = sync_data();
   return synced ? synced : error{errc::io_failed, synced.error().context};
+}
+
+result<void> sync_without_throwing(file& one) {
+  try {
+    return one.sync_data();
+  } catch (...) {
+    return error{errc::io_failed, exception_text(std::current_exception())};
+  }
+}
+
+std::vector<result<void>> file_system::sync_all(std::span<file* const> all) {
+  std::vector<result<void>> results;
+  results.reserve(all.size());
+  for (file* one : all)
+    results.push_back(sync_without_throwing(*one));
+  return results;
 }
 
 uint64_t file_number(std::string_view name, std::string_view suffix) {

@@ -41,6 +41,8 @@ public:
   virtual result<void> write_at(std::span<const iovec> pieces, uint64_t offset) = 0;
   /// What was written before survives a power cut, and so does the file's size.
   virtual result<void> sync_data() = 0;
+  /// Hands what was written to the disk, without waiting. Errors are left to the next sync.
+  virtual void begin_sync() {}
   /// `write_at` and `sync_data`, for bytes that are seldom read. At least `page_bytes` of zeros
   /// must follow them in the file. A failed sync is `io_failed`.
   virtual result<void> append_durably(std::span<const iovec> pieces, uint64_t offset);
@@ -86,6 +88,11 @@ public:
   virtual result<void> make_directory(const std::string& path) = 0;
   /// Names that were created, renamed or removed before survive a power cut as they are now.
   virtual result<void> sync_directory(const std::string& path) = 0;
+  /// Syncs the files, side by side where the disk gains by that, and returns a result for each. An
+  /// exception in a sync becomes `io_failed`, since it may hide a failure.
+  virtual std::vector<result<void>> sync_all(std::span<file* const> all);
+  /// Returns how many of so many zeros may be written ahead of small syncs now: see zeros_ahead.
+  virtual uint64_t grant_zeros(uint64_t wanted) { return wanted; }
   /// Nobody else gets the lock until the returned value is gone; the error is
   /// `unavailable` if somebody has it.
   virtual result<std::shared_ptr<void>> lock(const std::string& path) = 0;
@@ -114,6 +121,9 @@ private:
 inline bool is_no_space(const result<void>& how) {
   return !how && how.error().code == errc::limit_exceeded;
 }
+
+/// Syncs one file of a `sync_all`.
+result<void> sync_without_throwing(file& one);
 
 /// Fewer bytes only at the end of the file.
 result<std::string> read_part(file& from, uint64_t offset, size_t size);

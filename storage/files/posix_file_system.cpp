@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <exception>
 #include <filesystem>
@@ -147,6 +148,8 @@ public:
     const timed_sync timed;
     return flush();
   }
+
+  void begin_sync() override { ::sync_file_range(own_.fd, 0, 0, SYNC_FILE_RANGE_WRITE); }
 
   result<void> append_durably(std::span<const iovec> pieces, uint64_t offset) override {
     size_t bytes = 0;
@@ -408,6 +411,11 @@ uint64_t posix_file_system::free_bytes(const std::string& directory) {
   if (::statfs(directory.c_str(), &about) != 0 || about.f_blocks == 0) return UINT64_MAX;
   // Without the reserved blocks also for root, who cannot use them in a rootless container.
   return about.f_bavail * static_cast<uint64_t>(about.f_frsize);
+}
+
+uint64_t posix_file_system::grant_zeros(uint64_t wanted) {
+  if (!gains_by_zeros_) return 0;
+  return zeros_.take(wanted, std::chrono::steady_clock::now().time_since_epoch());
 }
 
 result<std::shared_ptr<void>> posix_file_system::lock(const std::string& path) {

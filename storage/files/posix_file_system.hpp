@@ -13,6 +13,8 @@
 
 #include "storage/files/file_system.hpp"
 #include "storage/files/read_cache.hpp"
+#include "storage/files/sync_round.hpp"
+#include "storage/files/zeros_ahead.hpp"
 
 namespace troupe::storage {
 
@@ -43,7 +45,15 @@ public:
   result<void> sync_directory(const std::string& path) override;
   result<std::shared_ptr<void>> lock(const std::string& path) override;
   uint64_t free_bytes(const std::string& directory) override;
+  std::vector<result<void>> sync_all(std::span<file* const> all) override {
+    return sync_side_by_side(all, sync_helper_);
+  }
+  uint64_t grant_zeros(uint64_t wanted) override;
 
+  /// Before the first use: gives `sync_all` more threads.
+  void set_sync_helper(sync_helper helper) { sync_helper_ = std::move(helper); }
+  /// Before the first use, for a disk that syncs no faster after zeros.
+  void refuse_zeros() { gains_by_zeros_ = false; }
   /// Before the first use: lets another thread make the calls to close(2), which may wait.
   void set_closer(file_closer closer) {
     closer_ = std::make_shared<const file_closer>(std::move(closer));
@@ -58,7 +68,9 @@ private:
   file_access access_;
   std::shared_ptr<blind_reads> blind_ = std::make_shared<blind_reads>();
   std::shared_ptr<const file_closer> closer_;
-  bool is_local_ = false;
+  sync_helper sync_helper_;
+  zeros_budget zeros_;
+  bool is_local_ = false, gains_by_zeros_ = true;
   std::atomic<bool> syncs_directories_{true};
 };
 

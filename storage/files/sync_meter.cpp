@@ -11,26 +11,28 @@ std::chrono::seconds second_of(sync_meter::time_point time) {
   return std::chrono::floor<std::chrono::seconds>(time.time_since_epoch());
 }
 
-result<std::chrono::nanoseconds> median_sync_time(file& probe) {
+result<probed_syncs> time_syncs(file& probe) {
   using clock = std::chrono::steady_clock;
-  const std::string block(4096, 'p');
-  const auto sync_block = [&]() -> result<std::chrono::nanoseconds> {
-    if (auto done = write_part(probe, 0, block); !done) return done.error();
+  constexpr uint64_t rounds = 5, distance = 16 * file::page_bytes;
+  const std::string block(file::page_bytes, 'p');
+  std::vector<std::chrono::nanoseconds> fresh, again;
+  const auto sync_block = [&](uint64_t offset, auto& times) -> result<void> {
+    if (auto done = write_part(probe, offset, block); !done) return done;
     const clock::time_point began = clock::now();
-    if (auto done = probe.sync_data(); !done) return done.error();
-    return std::chrono::nanoseconds{clock::now() - began};
+    if (auto done = probe.sync_data(); !done) return done;
+    times.emplace_back(clock::now() - began);
+    return {};
   };
-  // The first one also allocates the block, which segments do ahead of their writes.
-  if (auto first = sync_block(); !first) return first;
+  if (auto done = probe.allocate(0, rounds * distance); !done) return done.error();
+  if (auto done = probe.sync_data(); !done) return done.error();
   const clock::time_point until = clock::now() + std::chrono::milliseconds(50);
-  std::vector<std::chrono::nanoseconds> times;
-  do {
-    auto took = sync_block();
-    if (!took) return took;
-    times.push_back(*took);
-  } while (times.size() < 5 && clock::now() < until);
-  std::ranges::sort(times);
-  return times[times.size() / 2];
+  for (uint64_t round = 0; round < rounds && (round == 0 || clock::now() < until); ++round)
+    for (auto* times : {&fresh, &again})
+      if (auto done = sync_block(round * distance, *times); !done) return done.error();
+  std::ranges::sort(again);
+  // Other work only adds time, so the fastest syncs tell most. One round proves too little.
+  const bool is_equal = again.size() > 1 && std::ranges::min(fresh) * 10 < again.front() * 11;
+  return probed_syncs{again[again.size() / 2], !is_equal};
 }
 
 } // namespace
@@ -77,11 +79,11 @@ timed_sync::~timed_sync() {
   errno = number;
 }
 
-result<std::chrono::nanoseconds> probe_sync_time(file_system& files, const std::string& directory) {
+result<probed_syncs> probe_sync_time(file_system& files, const std::string& directory) {
   const std::string path = directory + "/sync.probe";
   const auto probe = files.create(path);
   if (!probe) return probe.error();
-  auto time = median_sync_time(**probe);
+  auto time = time_syncs(**probe);
   if (auto removed = files.remove(path); !removed) return removed.error();
   return time;
 }

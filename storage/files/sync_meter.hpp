@@ -74,8 +74,13 @@ private:
   sync_meter::time_point began_ = std::chrono::steady_clock::now();
 };
 
-/// The median time of up to five syncs of a small write to a file in `directory`, which it removes
-/// again. On a slow disk it stops after 50 ms.
-result<std::chrono::nanoseconds> probe_sync_time(file_system& files, const std::string& directory);
+struct probed_syncs {
+  std::chrono::nanoseconds time{}; // the median, for a block that was written before
+  bool gains_by_zeros = true;      // a block that was only allocated takes longer
+};
+
+/// Times up to five syncs of each kind in a file in `directory`, which it removes again. On a slow
+/// disk it stops after 50 ms.
+result<probed_syncs> probe_sync_time(file_system& files, const std::string& directory);
 
 } // namespace troupe::storage

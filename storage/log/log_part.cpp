@@ -1,19 +1,9 @@
 #include "storage/log/log_part.hpp"
 
 #include <algorithm>
-#include <string_view>
+#include <string>
 
 namespace troupe::storage {
-namespace {
-
-constexpr size_t log_zeros_bytes = 64 * 1024;
-
-std::string_view log_zeros(size_t size) {
-  static const std::string zeros(log_zeros_bytes, '\0');
-  return std::string_view{zeros}.substr(0, size);
-}
-
-} // namespace
 
 result<void> log_part::sync() {
   if (auto done = handle->sync_data(); !done) return error{errc::io_failed, done.error().context};
@@ -42,22 +32,13 @@ result<void> log_part::allocate(file_system& files, uint64_t size) {
   return {};
 }
 
-/// The sync of a block that was written before changes no metadata.
-result<void> log_part::write_zeros_behind(uint64_t frame_end) {
-  const uint64_t from = std::max(zeroed, frame_end);
-  if (from >= frame_end + log_zeros_bytes / 8 || from >= allocated) return {};
-  const std::string_view zeros =
-      log_zeros(std::min(allocated - from, log_zeros_bytes - from % file::page_bytes));
-  zeroed = from + zeros.size();
-  const auto done = write_part(*handle, from, zeros);
-  return is_no_space(done) ? result<void>{} : done;
-}
-
-result<void> log_part::append(std::span<const iovec> pieces, uint64_t bytes, bool is_lazy) {
+result<void> log_part::append(file_system& files, std::span<const iovec> pieces, uint64_t bytes,
+                              bool is_lazy) {
   if (synced_size < end + bytes + log_format::sector_bytes)
     if (auto done = sync(); !done) return done;
-  if (!is_lazy && bytes <= log_zeros_bytes / 8)
-    if (auto done = write_zeros_behind(end + bytes); !done) return done;
+  if (is_lazy) zeros.end_run();
+  else if (auto done = zeros.before_sync(files, *handle, bytes, end + bytes, allocated); !done)
+    return done;
   const bool is_one_call = !is_lazy && unsynced == 0 && end + bytes + file::page_bytes <= allocated;
   if (auto done = is_one_call ? handle->append_durably(pieces, end) : handle->write_at(pieces, end);
       !done) {
@@ -73,7 +54,7 @@ result<void> log_part::append(std::span<const iovec> pieces, uint64_t bytes, boo
 
 result<void> log_part::cut() {
   const auto clear_head = [&]() -> result<void> {
-    auto done = write_part(*handle, end, log_zeros(log_format::sector_bytes));
+    auto done = write_part(*handle, end, std::string(log_format::sector_bytes, '\0'));
     return done ? sync() : done;
   };
   // The head goes first, or it would announce a frame beyond the end of the file. A full file
@@ -84,7 +65,7 @@ result<void> log_part::cut() {
   if (auto done = handle->truncate(size); !done) return done;
   allocated = size;
   synced_size = std::min(synced_size, size);
-  zeroed = 0;
+  zeros.forget();
   if (!is_spoiled) return {};
   auto done = cleared ? sync() : clear_head();
   is_spoiled = !done;

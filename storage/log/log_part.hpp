@@ -14,6 +14,7 @@
 
 #include "protocol/result.hpp"
 #include "storage/files/file_system.hpp"
+#include "storage/files/zeros_ahead.hpp"
 #include "storage/log/log_format.hpp"
 
 namespace troupe::storage {
@@ -24,7 +25,8 @@ struct log_part {
   uint64_t number = 0, salt = 0;
   uint64_t first_frame = 0;                // the number that its first frame has, or would have had
   uint64_t end = log_format::sector_bytes; // of its frames
-  uint64_t allocated = 0, synced_size = 0, zeroed = 0;
+  uint64_t allocated = 0, synced_size = 0;
+  zeros_ahead zeros{true};
   uint64_t unsynced = 0;   // bytes of lazy frames before `end`
   bool is_spoiled = false; // the rest of an unfinished frame may follow `end`
 
@@ -32,16 +34,14 @@ struct log_part {
   /// Makes the file so long, unless it is.
   result<void> allocate(file_system& files, uint64_t size);
   /// Writes a frame into allocated space and syncs it, unless it is lazy.
-  result<void> append(std::span<const iovec> pieces, uint64_t bytes, bool is_lazy);
+  result<void> append(file_system& files, std::span<const iovec> pieces, uint64_t bytes,
+                      bool is_lazy);
   result<void> sync();
   /// Gives back the space behind the frames, and removes what is left of an unfinished one.
   result<void> cut();
   /// Makes the bytes from `offset` to `end` durable. They are written again, since after a failed
   /// sync Linux keeps bytes readable that no later sync writes.
   result<void> sync_again(uint64_t offset);
-
-private:
-  result<void> write_zeros_behind(uint64_t frame_end);
 };
 
 } // namespace troupe::storage

@@ -48,6 +48,7 @@ result<void> part_chain::switch_part(uint64_t bytes) {
   }
   if (auto done = allocate_ahead(blank_.front(), bytes); !done) return done;
   blank_.front().first_frame = next_frame_;
+  if (!parts_.empty()) blank_.front().zeros.continue_run(parts_.back().zeros);
   const std::lock_guard lock{mutex_};
   parts_.push_back(std::move(blank_.front()));
   blank_.pop_front();
@@ -96,7 +97,8 @@ result<uint64_t> part_chain::append(log_format::frame_builder& frame, uint64_t k
   const auto first = std::ranges::lower_bound(parts_, oldest, {}, &log_part::number);
   log_format::frame_head head{part.salt, next_frame_, oldest, first->first_frame, key_id};
   head.unsynced_bytes = static_cast<uint32_t>(part.unsynced);
-  if (auto done = part.append(frame.finish(head), frame.frame_bytes(), is_lazy); !done) {
+  if (auto done = part.append(directory_.files(), frame.finish(head), frame.frame_bytes(), is_lazy);
+      !done) {
     if (is_no_space(done)) is_full_ = true;
     return done.error();
   }

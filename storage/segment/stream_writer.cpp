@@ -17,9 +17,6 @@ constexpr uint64_t most_bytes_when_empty = 2048;
 /// A stream with messages may keep this much allocated at rest.
 constexpr uint64_t room_at_rest = 64 * 1024;
 constexpr uint64_t most_room_ahead = 4 << 20;
-/// After so many synced jobs of at most this size, zeros are written ahead.
-constexpr unsigned many_small_syncs = 16;
-constexpr uint64_t small_job_bytes = 8 * 1024;
 
 std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
   std::sort(sequences.begin(), sequences.end());
@@ -254,7 +251,7 @@ void stream_writer::shrink() {
   parks_extent_ = options_.keeps_extent;
 }
 
-void stream_writer::plan_space(write_job& job, open_job& ends, bool sync) {
+void stream_writer::plan_space(write_job& job, open_job& ends) {
   job.has_messages_ = std::exchange(has_messages_, false);
   job.parks_extent_ = std::exchange(parks_extent_, false) && index_.messages() == 0;
   if (std::exchange(shrinks_, false)) {
@@ -264,9 +261,6 @@ void stream_writer::plan_space(write_job& job, open_job& ends, bool sync) {
   if (!job.has_messages_ || options_.kind == medium::memory) return;
   has_room_ahead_ = true;
   job.most_ahead_ = std::min(slack_ / 4, most_room_ahead);
-  small_syncs_ =
-      sync && ends.bytes <= small_job_bytes ? std::min(small_syncs_ + 1, many_small_syncs) : 0;
-  job.zeros_ahead_ = small_syncs_ == many_small_syncs;
 }
 
 // Jobs.
@@ -294,7 +288,7 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   auto job = std::make_shared<write_job>();
   open_job ends;
   add_writes(*job, ends);
-  plan_space(*job, ends, sync);
+  plan_space(*job, ends);
   add_removals(*job);
   job->saved_ids_ = std::move(saved_ids);
   if (ids_.has_files()) job->id_files_ = ids_.files();
@@ -460,7 +454,6 @@ void stream_writer::trim(size_t keep_bytes) {
 void stream_writer::rest() {
   cover_ = cover_ || (told_durable_ < told_end_ && told_end_ <= active().durable);
   rests_after_job_ = cover_;
-  small_syncs_ = 0;
   release();
 }
 

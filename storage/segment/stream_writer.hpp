@@ -119,7 +119,7 @@ private:
   void rotate_for_space();
   /// For blocks that readers find in memory.
   size_t buffer_bytes() const;
-  void plan_space(write_job& job, open_job& ends, bool sync);
+  void plan_space(write_job& job, open_job& ends);
   void add_block(size_t at_least);
   char* reserve(size_t size, stream_seq sequence);
   void open_frame(size_t room);
@@ -166,7 +166,6 @@ private:
   bool cover_ = false;           // the next job needs a frame, even without records
   bool has_messages_ = false;    // of the next job
   bool has_room_ahead_ = false, shrinks_ = false, is_disk_full_ = false;
-  unsigned small_syncs_ = 0; // jobs in a row
   uint64_t slack_ = UINT64_MAX;
   mutable std::optional<uint64_t> closed_bytes_; // of all segments but the last
 

@@ -1,5 +1,7 @@
-// A leader that is short of CPU: what it saves, and how long that may delay a commit.
+// A leader that is short of CPU or has a slow disk: what it saves, and how long that may delay a
+// commit.
 #include <variant>
+#include <vector>
 
 #include "actors/raft/cpu_shortage.hpp"
 #include "test/catch.hpp"
@@ -12,6 +14,7 @@ struct busy_group : toy_group {
   explicit busy_group(bool is_short = true)
       : toy_group(
             {.delay = 50us, .sync = 400us, .least_sync = 400us, .is_short_of_cpu = is_short}) {
+    options.publishes = 0;
     start_voters();
     passes = [this](unsigned, unsigned to, const raft_message& message) {
       const auto* append = std::get_if<append_request>(&message.body);
@@ -42,6 +45,42 @@ TEST_CASE("raft batches: only a leader that is short of CPU sends fewer appends"
   CHECK((is_short ? group.appends < 200 : group.appends == 2000));
   CHECK(group.is_committed());
   CHECK((group.has_all(2) && group.has_all(3)));
+}
+
+TEST_CASE("raft batches: on a slow disk synchronous publishers share each sync", "[raft]") {
+  toy_group group{{.delay = 50us, .sync = 4ms, .least_sync = 4ms}};
+  group.start_voters();
+  toy_replica& leader = group[1];
+  std::vector<log_index> awaited(16);
+  std::size_t publishes = 0;
+  for (std::size_t step = 0; step < 20'000; ++step) { // a second
+    log_index& own = awaited[step % awaited.size()];
+    if (own <= leader.log().committed()) {
+      REQUIRE(leader.publish());
+      own = leader.log().last().index;
+      ++publishes;
+    }
+    group.run(50us);
+  }
+  CHECK(publishes > 16 * 1000 / 6); // two syncs would take 8 ms
+}
+
+TEST_CASE("raft batches: publishers that do not wait for answers are seldom held", "[raft]") {
+  toy_group group{
+      {.delay = GENERATE(core_time{50us}, core_time{30ms}), .sync = 4ms, .least_sync = 4ms}};
+  group.start_voters();
+  group.run(1s);
+  std::size_t appends = 0;
+  group.passes = [&](unsigned, unsigned to, const raft_message& message) {
+    const auto* append = std::get_if<append_request>(&message.body);
+    appends += to == 2 && append != nullptr && !append->entries.empty() ? 1 : 0;
+    return true;
+  };
+  for (int i = 0; i < 3000; ++i) {
+    REQUIRE(group[1].publish());
+    group.run(1ms);
+  }
+  CHECK(appends > 2800);
 }
 
 TEST_CASE("raft batches: a lone entry waits for nothing", "[raft]") {

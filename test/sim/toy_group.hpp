@@ -35,6 +35,7 @@ struct toy_options {
   unsigned loss = 0, repeats = 0, stragglers = 0;    // of 1,000 messages
   std::uint64_t catchup = memory_budget::usual_bytes;
   bool is_lazy = false, is_short_of_cpu = false;
+  unsigned publishes = 1; // that wait for each command
   route_load load = route_load::quiet;
   bool keeps_votes = false; // without a log
 };

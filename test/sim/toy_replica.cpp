@@ -258,7 +258,8 @@ bool toy_replica::publish(std::size_t bytes, bool is_applied) {
   command.resize(bytes, '.');
   if (is_applied) {
     sum = sum_with(sum, command);
-    proposals_.push_back({core->propose_applied(std::move(command)), sum});
+    proposals_.push_back(
+        {core->propose_applied(std::move(command), group_.options.publishes), sum});
   } else {
     core->propose(std::move(command));
   }

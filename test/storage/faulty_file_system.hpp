@@ -32,6 +32,7 @@ public:
   /// The first sync of a file from this call on finds no space. As on Linux, its bytes stay
   /// readable, and reach the disk only if they are written again.
   uint64_t drop_sync_after = ~uint64_t{0};
+  errc dropped_sync = errc::limit_exceeded; // or another error of that sync
   bool has_descriptors = true;
   bool can_allocate = true; // otherwise allocate() succeeds and reserves nothing
   bool fails_reads = false; // with EIO
@@ -214,9 +215,12 @@ private:
         bytes.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
       const bool works = in_.works();
       if (!has_room_up_to(offset + bytes.size())) return no_space();
-      // A process that stops in the middle of a write has written a part.
-      if (!works && in_.calls_ == in_.stop_after + 1)
-        bytes.resize(in_.random_() % (bytes.size() + 1));
+      // A process that stops in the middle of a write has written a part. Linux splits a write only
+      // between pages, and the log relies on that when it clears one sector.
+      if (!works && in_.calls_ == in_.stop_after + 1) {
+        const size_t part = in_.random_() % (bytes.size() + 1);
+        if (offset % sector != 0 || bytes != std::string(sector, '\0')) bytes.resize(part);
+      }
       if (works || in_.calls_ == in_.stop_after + 1) of_->pending.push_back({offset, bytes, false});
       if (works || in_.calls_ == in_.stop_after + 1) put(of_->current, of_->pending.back());
       return works ? result<void>{} : in_.stopped();
@@ -229,7 +233,8 @@ private:
         of_->pending.clear();
         ++of_->errors;
       }
-      if (std::exchange(seen_errors_, of_->errors) != of_->errors) return no_space();
+      if (std::exchange(seen_errors_, of_->errors) != of_->errors)
+        return error{in_.dropped_sync, no_space().context};
       ++in_.syncs;
       flush(*of_);
       return {};

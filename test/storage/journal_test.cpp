@@ -188,6 +188,48 @@ TEST_CASE("journal: it does not drop bytes that a failed sync has left out of th
   }
 }
 
+TEST_CASE("journal: its sync of a file does not hide that file's error from the stream") {
+  for (uint64_t seed = 1; seed <= static_cast<uint64_t>(troupe::test::rounds(300)); ++seed) {
+    CAPTURE(seed);
+    shared_disk disk{seed, seed, 2, 3000};
+    disk.files.dropped_sync = errc::io_failed;
+    disk.files.drop_sync_after = disk.files.calls() + seed;
+    disk.work(20);
+    disk.files.drop_sync_after = ~uint64_t{0};
+    disk.cut_power();
+  }
+}
+
+TEST_CASE("journal: it restores bytes that a closed file has lost without an error") {
+  shared_disk disk{1, 1, 20, 1 << 20};
+  const bool is_at_rest = GENERATE(false, true), is_idle = GENERATE(false, true);
+  if (!is_at_rest) disk.files.set_descriptors(0);
+  REQUIRE(disk.append_to_all("creates the segments"));
+  const uint64_t lost_at = disk.streams[7].store->segments().back()->end;
+  for (const char* body : {"is in the journal", "and this too"})
+    REQUIRE(disk.append_to_all(body));
+  for (stream_driver& stream : disk.streams)
+    stream.store->rest();
+  REQUIRE(disk.commit());
+  // The write-back has failed, and the file has left the cache with the error.
+  REQUIRE(write_part(**disk.files.open("r/7/1.seg"), lost_at, std::string(80, '\0')));
+  while (is_idle && disk.shared.retire_some(4)) {
+  }
+  if (!is_idle) REQUIRE(disk.shared.clear());
+  CHECK(disk.shared.is_empty());
+  CHECK(disk.shared.take_failure().value().context.starts_with("r/7/1.seg has lost writes"));
+  disk.cut_power();
+}
+
+TEST_CASE("journal: it reads no file back that has stayed open") {
+  shared_disk disk{1, 1, 3, 1 << 20};
+  for (const char* body : {"creates the segments", "is in the journal"})
+    REQUIRE(disk.append_to_all(body));
+  disk.files.reads = 0;
+  REQUIRE(disk.shared.clear());
+  CHECK(disk.files.reads == 0);
+}
+
 TEST_CASE("journal: an idle node empties it in steps") {
   shared_disk disk{1, 1, 10, 1 << 20};
   for (const char* body : {"creates the segments", "is in the journal"})

@@ -48,6 +48,23 @@ class OneServer(LaneCase, StreamCase):
         self.eventually(lambda: (a.attempt("s.a", "next") or {}).get("seq"), "a stored message")
         self.assertEqual(list(a.bodies().values()), [b"kept", b"next"])
 
+    def test_sync(self) -> None:
+        """The commit thread syncs the files that its helpers leave."""
+        a = self.begin()
+        a.create("T")
+
+        def sync_two_files() -> None:
+            for name in "s.a", "T":
+                a.c.send(pub(name, "x" * 70_000, f"{a.inbox}.large"))
+            for _ in range(2):
+                self.assertIn(b'"seq"', a.c.read_op())
+
+        def sync_until(field: str) -> None:
+            self.await_row(lambda row: row[field] or sync_two_files(), field)
+
+        self.held(self.await_idle, begin=lambda: sync_until("jobs"), meanwhile=sync_two_files)
+        self.thrown(lambda: sync_until("failures"))
+
     def test_manager(self) -> None:
         """The fault precedes the manager's step, so the request still succeeds."""
         a = self.begin()

@@ -60,6 +60,12 @@ std::shared_ptr<storage::consumer_job> commit_core::take_log_job(bool syncs, boo
   return log_->take_job(syncs ? durability::now : durability::later);
 }
 
+void commit_core::count_job(commit_unit& unit, bool is_awaited) {
+  taken_bytes_ += unit.messages->bytes();
+  const stream_seq last = unit.messages->last(), before = std::exchange(taken_through_, last);
+  if (is_awaited) unit.publishes = last - std::min(before, last);
+}
+
 std::optional<commit_unit> commit_core::take_unit(nanos now) {
   using durability = storage::stream_store::durability;
   if (gathers(now)) return std::nullopt;
@@ -78,7 +84,7 @@ std::optional<commit_unit> commit_core::take_unit(nanos now) {
   }
   commit_unit unit;
   unit.messages = store_.take_job(syncs_messages ? durability::now : durability::later);
-  if (unit.messages) taken_bytes_ += unit.messages->bytes();
+  if (unit.messages) count_job(unit, is_durable && !after_messages().empty());
   const bool is_deferred = !syncs && now < lag_.sync_from, is_log_due = has_come(log_at_, now);
   const bool writes_log =
       (is_log_due && (is_log_wanted_ || !is_deferred)) || is_awaited || syncs || retries;

@@ -38,7 +38,8 @@ public:
 
   /// `log` is nullptr for a stream in memory.
   commit_core(storage::stream_store& store, storage::consumer_log* log, policy how)
-      : store_(store), log_(log), policy_(how), committed_(store.totals().last) {}
+      : store_(store), log_(log), policy_(how), committed_(store.totals().last),
+        taken_through_(committed_) {}
 
   held_answers& after_messages() override { return after_messages_.open(); }
   held_answers& after_consumers() override { return after_consumers_.open(); }
@@ -84,6 +85,7 @@ private:
   bool gathers(nanos now) const;
   nanos sync_due() const;
   std::shared_ptr<storage::consumer_job> take_log_job(bool syncs, bool is_deferred);
+  void count_job(commit_unit& unit, bool is_awaited);
   void release(held_answers answers);
 
   storage::stream_store& store_;
@@ -94,7 +96,7 @@ private:
   answers_by_job after_messages_, after_consumers_;
   held_answers ready_, refused_;
   bool is_log_full_ = false;
-  stream_seq committed_;
+  stream_seq committed_, taken_through_;
   std::uint64_t taken_ = 0, finished_ = 0, synced_ = 0;
   std::uint64_t taken_bytes_ = 0; // of messages, in unfinished units
   bool is_log_tied_ = false, is_log_wanted_ = false, shrinks_log_ = false;

@@ -5,6 +5,12 @@
 #include "actors/reactor/reactor.hpp"
 
 namespace troupe::jetstream {
+namespace {
+
+/// So many bytes keep the disk busy, and wait for no more.
+constexpr std::uint64_t max_held_group_bytes = 2 << 20;
+
+} // namespace
 
 /// Shows on the board for which stream a group commit works.
 class commit_thread::group_job final : public storage::commit_observer {
@@ -33,10 +39,13 @@ commit_thread::commit_thread(storage::journal& journal, storage::disk_reserve& r
 
 void commit_thread::submit(std::shared_ptr<write_lane> lane, commit_unit unit) {
   std::unique_lock lock(mutex_);
+  const bool was_short = is_short();
+  batches_.on_publishes(unit.publishes);
+  if (unit.messages) waiting_bytes_ += unit.messages->bytes();
   waiting_.push_back({std::move(lane), std::move(unit)});
   ++submitted_;
   lane_board::add_waiting("commit", 1);
-  if (waiting_.size() > 1) return;
+  if (waiting_.size() > 1 && was_short == is_short()) return;
   lock.unlock(); // or the thread wakes only to wait for it
   loop_.wake();
 }
@@ -71,14 +80,33 @@ void commit_thread::on_streams_opened() {
   loop_.wake();
 }
 
+bool commit_thread::is_short() const {
+  return batches_.lacks_publishes() && waiting_bytes_ < max_held_group_bytes;
+}
+
+void commit_thread::before_answers(std::chrono::nanoseconds began, bool is_small) {
+  const std::chrono::nanoseconds now = steady_now();
+  const std::lock_guard lock(mutex_);
+  if (is_small && batches_.publishes_in_batch() > 0) batches_.on_sync(now - began);
+  batches_.on_commit(now);
+}
+
 std::chrono::nanoseconds commit_thread::step() {
   std::unique_lock lock(mutex_);
+  const std::chrono::nanoseconds began = steady_now();
+  if (!waiting_.empty()) {
+    if (is_short() && !loop_.stopping() && batches_.holds(began)) return batches_.hold_until();
+    batches_.on_batch(began);
+  }
   taken_.swap(waiting_);
+  const bool is_small = std::exchange(waiting_bytes_, 0) < max_held_group_bytes;
   const std::uint64_t last = submitted_;
   lock.unlock();
   for (std::span<entry> rest = taken_; !rest.empty();) {
     const std::size_t size = group_size(rest);
     commit(rest.first(size));
+    if (size == rest.size()) before_answers(began, is_small);
+    answer(rest.first(size));
     rest = rest.subspan(size);
   }
   const running_job running("commit");
@@ -122,6 +150,9 @@ void commit_thread::commit(std::span<entry> jobs) {
       one.how = one.lane->failure.emplace(why);
   }
   if (space_.volume) job.running.contain([this] { space_.volume->after_write(); });
+}
+
+void commit_thread::answer(std::span<entry> jobs) {
   for (std::size_t i = 0; i < jobs.size(); ++i)
     jobs[i].lane->on_unit_done(std::move(jobs[i].unit), group_[i].how);
 }

@@ -2,7 +2,7 @@
 //
 // It takes all jobs that wait, commits them as a group, and only then tells their streams: what
 // comes in during a sync is written with the next one, so a lone message waits for one sync, and
-// thousands share one.
+// thousands share one. The next group may wait a little for the publishers of the last one.
 //
 // Thread: `submit` on any; the rest on the thread that owns the service.
 #pragma once
@@ -21,6 +21,7 @@
 #include "actors/workers/lane_board.hpp"
 #include "actors/workers/lane_loop.hpp"
 #include "protocol/result.hpp"
+#include "storage/batch_core.hpp"
 #include "storage/group_commit.hpp"
 
 namespace troupe::jetstream {
@@ -30,6 +31,7 @@ struct commit_unit {
   std::uint64_t number = 0;
   std::shared_ptr<storage::write_job> messages;
   std::shared_ptr<storage::consumer_job> consumers;
+  std::uint64_t publishes = 0; // whose answers wait for its sync
 };
 
 /// The units of one opened stream.
@@ -71,8 +73,14 @@ private:
 
   /// Commits the waiting jobs and does the chores that are due. Returns when the next chore is.
   std::chrono::nanoseconds step();
+  /// Returns whether the waiting jobs may wait for more. Under `mutex_`.
+  bool is_short() const;
+  /// Tells `batches_` of a commit, before an answered publisher can send again. Only a commit that
+  /// `is_small` shows the time of a sync.
+  void before_answers(std::chrono::nanoseconds began, bool is_small);
   std::size_t group_size(std::span<entry> jobs) const;
   void commit(std::span<entry> jobs);
+  void answer(std::span<entry> jobs);
 
   storage::journal& journal_;
   storage::disk_reserve& reserve_;
@@ -83,6 +91,8 @@ private:
   std::vector<entry> taken_; // by the current step
   std::mutex mutex_;         // of what follows
   std::vector<entry> waiting_;
+  std::uint64_t waiting_bytes_ = 0;
+  storage::batch_core batches_;
   std::condition_variable work_is_done_;
   std::uint64_t submitted_ = 0, done_ = 0;
   lane_loop loop_; // last: its steps use the rest

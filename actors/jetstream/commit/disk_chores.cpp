@@ -4,13 +4,14 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "storage/files/sync_round.hpp"
 
 namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::seconds check_disk_every{1}, journal_idle_after{2};
-/// A job that arrives meanwhile waits for so many syncs.
-constexpr std::size_t files_per_idle_step = 4;
+/// A job that arrives meanwhile waits for one round of syncs.
+constexpr std::size_t files_per_idle_step = storage::max_parallel_syncs;
 
 } // namespace
 

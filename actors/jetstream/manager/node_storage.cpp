@@ -45,6 +45,15 @@ storage::file_closer closer_for_reactors(const std::weak_ptr<node_storage>& weak
   };
 }
 
+/// The disk may outlive the storage, but only the commit thread syncs many files at once.
+void tune_disk(storage::posix_file_system& disk, node_storage& node) {
+  disk.allow_cached_opens(node.directory->path());
+  disk.set_sync_helper(
+      [&lane = node.syncers](std::function<void()> work) { lane.run({{}, std::move(work), {}}); });
+  node.probe = storage::probe_sync_time(disk, node.directory->path());
+  if (node.probe && !node.probe->gains_by_zeros) disk.refuse_zeros();
+}
+
 std::shared_ptr<storage::file_opener> make_opener(node_storage& node, std::size_t descriptors) {
   const std::size_t spares = std::max<std::size_t>(descriptors / 32, 4);
   const auto run = [&node](std::function<void()> work) {
@@ -146,7 +155,7 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
   for (const std::string& note : (*directory)->notes())
     log::warn("JetStream: {}", note);
   out->directory = std::move(*directory);
-  if (posix) posix->allow_cached_opens(out->directory->path());
+  if (posix) tune_disk(*posix, *out);
   out->watch = std::make_shared<store_watch>(out->disk, *out->directory);
   if (can_replicate(options))
     if (auto ok = open_log(*out, options.js.max_storage); !ok)
@@ -180,6 +189,7 @@ void node_storage::close() {
   memory_compactors.stop();
   if (log) log->stop(); // a full log calls the commit thread
   commits->stop();
+  syncers.stop();
   if (lineage) lineage->close();
   watch->close();
   descriptors.reset();

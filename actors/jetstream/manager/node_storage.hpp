@@ -13,6 +13,7 @@
 #include "config/options.hpp"
 #include "protocol/result.hpp"
 #include "storage/files/deferred_file.hpp"
+#include "storage/files/sync_meter.hpp"
 #include "storage/store_directory.hpp"
 
 namespace troupe::raft {
@@ -40,7 +41,9 @@ struct node_storage {
   storage::store_keys keys;
   std::optional<descriptor_reserve> descriptors;
   space_meter disk_space, memory_space;
+  work_lane syncers{"sync"}; // before the commit thread, which uses it to its end
   std::shared_ptr<storage::file_system> disk;
+  result<storage::probed_syncs> probe = storage::probed_syncs{}; // of a real disk
   std::unique_ptr<storage::store_directory> directory;
   std::shared_ptr<store_watch> watch;
   std::shared_ptr<raft::store_lineage> lineage; // with `log`

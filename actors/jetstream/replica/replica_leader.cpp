@@ -199,7 +199,7 @@ void replica_leader::seal() {
     std::string body = g_.files.take_entry(at);
     g_.follower.on_entry(body.size());
     count_traffic(messages, body.size());
-    const raft::log_position proposed = member.propose_applied(std::move(body));
+    const raft::log_position proposed = member.propose_applied(std::move(body), messages);
     invariant(proposed == at);
   } else {
     if (log_.needs_round() && rules_in_force.confirms_answers) end.round = member.begin_round();
