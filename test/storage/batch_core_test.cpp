@@ -35,14 +35,20 @@ TEST_CASE_METHOD(two_halves, "batches: the next one waits until the answered pub
   CHECK_FALSE(core.is_paused(now + 1ms));
 }
 
-TEST_CASE_METHOD(two_halves, "batches: a wait that less than half have used pauses all waits") {
+TEST_CASE_METHOD(two_halves, "batches: four waits that less than half have used pause all waits") {
   const unsigned returned = GENERATE(0U, 3U, 4U);
-  core.on_publishes(returned);
-  CHECK(core.holds(now));
-  CHECK(core.hold_until() == now + 1ms);
-  CHECK_FALSE(core.holds(now += 1ms));
-  core.on_batch(now);
-  core.on_commit(now += 2ms);
+  for (int round = 0; round < 4; ++round) {
+    core.on_publishes(returned);
+    REQUIRE(core.holds(now));
+    CHECK(core.hold_until() == now + 1ms);
+    CHECK_FALSE(core.holds(now += 1ms));
+    core.on_batch(now);
+    CHECK(core.publishes_in_batch() == 8 + returned);
+    core.on_publishes(8); // the same two halves again
+    core.on_batch(now);
+    core.on_publishes(8);
+    core.on_commit(now += 2ms);
+  }
   CHECK(core.holds(now) == (returned == 4));
   CHECK_FALSE(core.is_paused(now + 1s));
 }
