@@ -40,7 +40,7 @@ struct held_output {
     log.after_messages().add(kind, to, {}, std::string(bytes, 'x'));
   }
   void deliver(std::string_view to, std::size_t bytes = 1) {
-    log.messages().add({output_kind::delivery, to, {}, {}, {}, std::string(bytes, 'x')});
+    log.messages().add({output_kind::delivery, to, {}, {}, {}, std::string(bytes, 'x')}, pool);
   }
   void seal_entry(std::uint64_t index, std::chrono::nanoseconds now = 0s) {
     log.seal({log_index{index}, true, 0, stream_seq{index * 10}}, now);
@@ -56,6 +56,7 @@ struct held_output {
     return all;
   }
 
+  buffer_pool pool;
   idle_files files;
   replicated_log log{files, stream_seq{7}};
 };
@@ -67,6 +68,27 @@ commit_unit unit_numbered(std::uint64_t number) {
 }
 
 } // namespace
+
+TEST_CASE("held messages: a large payload lies whole in a block, a small one in none") {
+  buffer_pool pool;
+  held_messages held;
+  const std::vector<std::size_t> sizes{10, 20'000, 20'000, 5, 70'000, 20'000, 600'000};
+  for (std::size_t i = 0; i < sizes.size(); ++i)
+    held.add({output_kind::delivery, "to", "reply", "subject", "head",
+              std::string(sizes[i], static_cast<char>('a' + i))},
+             pool);
+  std::size_t i = 0;
+  held.for_each([&](const held_message& m) {
+    CHECK((m.to == "to" && m.reply == "reply" && m.subject == "subject" && m.headers == "head"));
+    CHECK((m.body == std::string(sizes[i], static_cast<char>('a' + i))));
+    CHECK((m.headers.data() + m.headers.size() == m.body.data()));
+    REQUIRE((m.owner != nullptr) == (sizes[i++] > 10));
+    if (m.owner != nullptr)
+      CHECK((m.owner->data() <= m.headers.data()
+             && m.body.data() + m.body.size() <= m.owner->data() + m.owner->capacity));
+  });
+  CHECK(i == sizes.size());
+}
 
 TEST_CASE("replicated log: the output of a turn leaves with the commit of its entry") {
   held_output f;

@@ -45,7 +45,7 @@ void stream_bus::flush_notices() {
   for (const notice& one : std::exchange(notices_, {})) {
     const output_kind kind = one.wants_no_responders ? output_kind::request : output_kind::notice;
     const held_message m{kind, one.to, one.reply, {}, one.headers, one.body};
-    if (held_ != nullptr) held_->add(m);
+    if (held_ != nullptr) held_->add(m, turns_.home().buffers());
     else send_notice(m);
   }
 }
@@ -85,7 +85,8 @@ bool stream_bus::send(const routing::message& m, routing::producer* held_back) {
 }
 
 void stream_bus::answer(std::string_view to, std::string_view headers, std::string_view body) {
-  if (held_ != nullptr) held_->add({output_kind::answer, to, {}, {}, headers, body});
+  if (held_ != nullptr)
+    held_->add({output_kind::answer, to, {}, {}, headers, body}, turns_.home().buffers());
   else send(compose(to, headers, body), nullptr);
 }
 
@@ -94,7 +95,7 @@ bool stream_bus::deliver(const delivery& what, client_id consumer, haste hurry,
   const held_message m{output_kind::delivery, what.to,   what.reply, what.subject,
                        what.headers,          what.body, consumer,   hurry};
   if (held_ == nullptr) return send_delivery(m, &held_back);
-  held_->add(m); // the consumer has checked the interest
+  held_->add(m, turns_.home().buffers()); // the consumer has checked the interest
   return true;
 }
 
@@ -104,6 +105,7 @@ bool stream_bus::send_delivery(const held_message& what, routing::producer* held
   m.stream_subject = what.subject;
   m.producer.id = what.sender;
   m.hurry = what.hurry;
+  m.owner = what.owner;
   return send(m, held_back);
 }
 
