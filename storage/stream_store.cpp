@@ -123,6 +123,7 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
                                  options_.random, options_.kind, keeps_extent},
                   index_, ids_);
   writer_->set_mark(recovery_.mark, recovery_.is_mark_in_last_segment);
+  if (recovery_.is_last_linked) writer_->note_link();
   if (recovery_.needs_new_segment) writer_->begin_segment();
   if (!recovery_.is_vouched) writer_->vouch();
   if (options_.extent == extent_rule::skip && index_.marks.next < extent.next)
@@ -461,6 +462,7 @@ void stream_store::committed(write_job& job) {
   writer_->committed(job);
   for (store_snapshot* one : snapshots_)
     one->drop_written_blocks();
+  if (job.erases()) reader_->close_files(); // a copy may have replaced one
   reader_->close_removed();
   pages_.close_removed();
   if (job.removes_files()) reader_->forget_removed();

@@ -25,6 +25,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "protocol/jetstream/sequence.hpp"
@@ -337,6 +338,22 @@ public:
     index_.marks.last_time = last_time;
     set_mark(at);
   }
+
+  /// Returns whether segments of so many bytes would end only when they are full, and stay as they
+  /// are written.
+  bool suits_drafts(uint64_t bytes) const {
+    if (options_.kind != medium::disk || compress_ || rule_.is_disk_full
+        || rule_.parts != space_rule{}.parts || options_.segment_bytes < 2 * bytes)
+      return false;
+    const store_space now = space();
+    return now.segment_bytes >= bytes || 4 * now.waste < bytes;
+  }
+  /// These five as in stream_writer; see segment/draft.hpp.
+  void begin_draft(std::shared_ptr<draft> file) { writer_->begin_draft(std::move(file)); }
+  void end_draft() { writer_->end_draft(); }
+  void drop_draft() { writer_->drop_draft(); }
+  bool is_drafting() const { return writer_->is_drafting(); }
+  uint64_t drafted_bytes() const { return writer_->drafted(); }
 
   // Freeing space. The next job and the compactions after it carry these calls out.
 

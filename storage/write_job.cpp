@@ -18,6 +18,21 @@ namespace {
 constexpr uint64_t reserved_bytes = 32 * 1024;
 constexpr uint64_t least_step_bytes = 64 * 1024;
 
+/// A start removes such a name.
+std::string link_name(const shared_file& segment) { return segment.path + ".draft.tmp"; }
+
+std::vector<iovec> part_of_pieces(std::span<const iovec> pieces, uint64_t from, uint64_t to) {
+  std::vector<iovec> part;
+  uint64_t at = 0;
+  for (const iovec& piece : pieces) {
+    const uint64_t begin = std::max(at, from), end = std::min(at + piece.iov_len, to);
+    if (begin < end)
+      part.push_back({static_cast<char*>(piece.iov_base) + (begin - at), end - begin});
+    at += piece.iov_len;
+  }
+  return part;
+}
+
 } // namespace
 
 result<void> write_job::allocate(shared_file& target, uint64_t end) {
@@ -38,7 +53,27 @@ result<void> write_job::allocate(shared_file& target, uint64_t end) {
   return allocate_to(end);
 }
 
+bool write_job::link_draft(const write_step& step) {
+  if (adopted_ != nullptr) return true; // the write is repeated
+  auto content = step.drafted->take(step.outline);
+  if (!content || !files_->system->link(content->path, link_name(*step.target))) return false;
+  step.target->handle = std::move(content->handle);
+  adopted_ = step.target.get();
+  return true;
+}
+
+result<void> write_job::complete_draft(const write_step& step) {
+  shared_file& target = *step.target;
+  for (const auto& [from, to] :
+       {std::pair{uint64_t{0}, uint64_t{format::header_bytes}}, {step.outline.end, step.end}})
+    if (auto done = target.handle->write_at(part_of_pieces(step.pieces, from, to), from); !done)
+      return done;
+  target.allocated = target.end = step.end;
+  return {};
+}
+
 result<void> write_job::write(const write_step& step) {
+  if (step.drafted && link_draft(step)) return complete_draft(step);
   shared_file& target = *step.target;
   if (step.create) {
     auto created = files_->system->create(target.path);
@@ -87,6 +122,10 @@ result<void> write_job::prepare_sync(sync_list& list) {
 result<void> write_job::sync() {
   for (const auto& target : syncs_)
     if (auto done = target->sync(*files_->system); !done) return done;
+  // Only now: a start cuts an unfinished job off, and the log still needs those bytes.
+  if (adopted_ != nullptr)
+    if (auto done = files_->system->rename(link_name(*adopted_), adopted_->path); !done)
+      return done;
   return sync_directory_ ? files_->system->sync_directory(files_->directory) : result<void>{};
 }
 
@@ -116,7 +155,7 @@ result<void> write_job::finish() {
     if (auto done = journal_->forget(files_->directory); !done) return done;
   // After the renames, since what is erased may stand in a copy.
   for (const message_bytes& message : erases_)
-    if (auto done = erase(*files_, message); !done) return done;
+    if (auto done = erase(*files_, message, message.segment == open_segment_); !done) return done;
   for (const std::string& path : removals_)
     if (auto done = remove_file(system, path); !done) return done;
   if (extent_) extent_outcome_ = write_extent(system, files_->directory, *extent_);

@@ -25,6 +25,7 @@
 #include "storage/files/shared_file.hpp"
 #include "storage/ids/id_files.hpp"
 #include "storage/message.hpp"
+#include "storage/segment/draft.hpp"
 #include "storage/segment/segment_file.hpp"
 
 namespace troupe::storage {
@@ -58,9 +59,12 @@ public:
   /// The stream's last sequence once this job is committed.
   stream_seq last() const { return last_; }
   size_t bytes() const { return bytes_; }
+  bool erases() const { return !erases_.empty(); }
   bool removes_files() const { return !removals_.empty(); }
   /// After write(): there was room for this job's messages, but there is none ahead.
   bool disk_is_full() const { return full_; }
+  /// After write(): it has taken a draft for a segment.
+  bool adopts_draft() const { return adopted_ != nullptr; }
   /// After finish(). A failed write of the file `extent` does not fail the job.
   const result<void>& extent_outcome() const { return extent_outcome_; }
   /// Has finish() open the file for good, before it takes names away.
@@ -82,9 +86,14 @@ private:
     bool create = false;
     /// If more than this is allocated behind the end, that is given back.
     uint64_t most_ahead = UINT64_MAX;
+    std::shared_ptr<draft> drafted; // may have the bytes of `outline` already
+    draft_outline outline;
   };
 
   result<void> write(const write_step& step);
+  /// Links the step's draft under a temporary name. Returns false if the step has to write all.
+  bool link_draft(const write_step& step);
+  static result<void> complete_draft(const write_step& step);
   void close_files();
   result<void> allocate(shared_file& target, uint64_t end);
 
@@ -105,9 +114,11 @@ private:
   uint64_t number_ = 0;
   stream_seq last_{};
   size_t bytes_ = 0;
-  uint64_t limit_ = 0;                  // no file grows much beyond it
-  uint64_t most_ahead_ = 0;             // space is allocated in such steps at most
-  const shared_file* active_ = nullptr; // the others are closed at the end
+  uint64_t limit_ = 0;                   // no file grows much beyond it
+  uint64_t most_ahead_ = 0;              // space is allocated in such steps at most
+  const shared_file* active_ = nullptr;  // the others are closed at the end
+  const shared_file* adopted_ = nullptr; // gets its name after its sync
+  uint64_t open_segment_ = 0;            // the number of `active_`
   bool has_messages_ = false;
   bool leaves_unsynced_ = false; // on a disk
   bool is_frugal_ = false;

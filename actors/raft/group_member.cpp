@@ -123,6 +123,7 @@ bool group_member::send(const addressed_message& what) {
 
 void group_member::write(storage::log_write what) {
   what.group = group_;
+  if (add_drafts_) add_drafts_(what);
   std::function<void()> synced;
   if (what.is_lazy) synced = [path = return_path_] { path->send(log_result::synced{}); };
   auto done = [path = return_path_](const result<void>& how) {

@@ -183,6 +183,11 @@ public:
   /// An operator's rescue: it becomes the only voter. Entries that its log lacks are lost.
   void seize();
 
+  /// Shows each write to `add_drafts` before the log gets it; may be empty.
+  void set_drafting(std::function<void(storage::log_write&)> add_drafts) {
+    add_drafts_ = std::move(add_drafts);
+  }
+
   // Room.
 
   /// A follower asks before it appends a command. Once that is declined it takes no further entry,
@@ -195,6 +200,9 @@ public:
   leader_progress progress_of_leader() const { return core_.progress_of_leader(); }
   std::uint64_t unapplied_bytes() const {
     return core_.log().tail().weight(applied().index, last().index);
+  }
+  std::uint64_t unwritable_bytes() const {
+    return core_.log().tail().weight(writable(), last().index);
   }
   std::uint64_t unlogged_bytes() const {
     return core_.log().tail().weight(core_.log().durable(), last().index);
@@ -263,6 +271,7 @@ private:
   store_lineage* const lineage_;
   const std::function<void()> wake_;
   const std::shared_ptr<return_path> return_path_;
+  std::function<void(storage::log_write&)> add_drafts_;
   raft_core core_;
   timer timer_;
   node_id known_leader_{}, last_leader_{}; // the second stays while there is no leader

@@ -28,6 +28,7 @@ member_log::member_log(const storage::stored_group& stored, storage::checkpoint_
   if (!stored.checkpoint || !tail_.holds(checkpoint_.at)) drop_entries(checkpoint_.at);
   tail_.release_through(committed_);
   tail_.forget_old_terms(committed_);
+  if (tail_.holds(stored.committed)) commit_through(stored.committed.index);
   durable_ = last().index;
   if (vote_.term < last().term) vote_ = {last().term, {}, {}};
   // A damaged log may end before the group grew, so it cannot stand in for lost `newest_members`.

@@ -51,6 +51,8 @@ public:
   virtual result<void> allocate(uint64_t offset, uint64_t size) = 0;
   /// True only if `allocate` is known to have taken so many bytes from the volume.
   virtual bool has_reserved(uint64_t /*size*/) { return false; }
+  /// Returns whether the file has a second name, or may have one.
+  virtual bool is_linked() { return false; }
   virtual result<void> truncate(uint64_t size) = 0;
   virtual result<uint64_t> size() = 0;
 };
@@ -80,6 +82,10 @@ public:
   /// Replaces what `to` names, in one step. Folders, too; `unsupported` if the system cannot move
   /// this one, as overlayfs cannot move a folder of a container's image.
   virtual result<void> rename(const std::string& from, const std::string& to) = 0;
+  /// Gives a file a second name, which must be free.
+  virtual result<void> link(const std::string& /*from*/, const std::string& to) {
+    return error{errc::unsupported, "linking " + to + ": this file system has no links"};
+  }
   /// A file, or an empty folder.
   virtual result<void> remove(const std::string& path) = 0;
   /// In the order of the names.

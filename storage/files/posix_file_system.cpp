@@ -188,6 +188,11 @@ public:
            && std::cmp_greater_equal(std::min(about.st_size, about.st_blocks * S_BLKSIZE), size);
   }
 
+  bool is_linked() override {
+    struct stat about{};
+    return ::fstat(own_.fd, &about) != 0 || about.st_nlink > 1;
+  }
+
   result<void> truncate(uint64_t size) override {
     direct_ = nullptr;
     if (uninterrupted([&] { return ::ftruncate(own_.fd, static_cast<off_t>(size)); }) != 0)
@@ -367,6 +372,11 @@ result<void> posix_file_system::rename(const std::string& from, const std::strin
   if (cause == EXDEV && ::lstat(from.c_str(), &about) == 0 && S_ISDIR(about.st_mode))
     why.code = errc::unsupported;
   return why;
+}
+
+result<void> posix_file_system::link(const std::string& from, const std::string& to) {
+  if (::link(from.c_str(), to.c_str()) != 0) return failure("linking " + from + " to", to);
+  return {};
 }
 
 result<void> posix_file_system::remove(const std::string& path) {

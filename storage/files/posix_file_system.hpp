@@ -39,6 +39,7 @@ public:
   result<std::shared_ptr<file>> open(const std::string& path) override;
   result<std::shared_ptr<file>> open_cached(const std::string& path) override;
   result<void> rename(const std::string& from, const std::string& to) override;
+  result<void> link(const std::string& from, const std::string& to) override;
   result<void> remove(const std::string& path) override;
   result<std::vector<directory_entry>> list(const std::string& directory) override;
   result<void> make_directory(const std::string& path) override;

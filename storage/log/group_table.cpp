@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "storage/log/thin_entry.hpp"
+
 namespace troupe::storage {
 namespace {
 
@@ -16,6 +18,21 @@ raft::log_position position_before(const indexed_entry& one) {
   return {one.first - 1, one.second.term_before};
 }
 
+logged_entry logged_entry_of(const log_format::record& one, const record_place& place) {
+  const raft::log_entry entry = log_format::entry_of(one);
+  logged_entry logged{{entry.at.term, entry.kind, one.body_bytes},
+                      raft::term_number{one.third},
+                      place,
+                      0,
+                      one.body};
+  if (one.kind != log_format::record_kind::thin_entry) return logged;
+  const thin_entry thin = decode_thin_entry(*one.body).value_or(thin_entry{});
+  logged.head.bytes = static_cast<uint32_t>(thin.whole_bytes);
+  logged.draft = thin.salt;
+  logged.members = nullptr;
+  return logged;
+}
+
 } // namespace
 
 void group_table::apply(const log_format::record& one, uint64_t part, uint64_t frame) {
@@ -23,18 +40,18 @@ void group_table::apply(const log_format::record& one, uint64_t part, uint64_t f
   const record_place place{part, static_cast<uint32_t>(frame + one.offset), one.stored_bytes()};
   switch (one.kind) {
   case record_kind::entry:
+  case record_kind::thin_entry:
   case record_kind::moved_entry: {
     auto& entries = groups_[one.group].entries;
-    const raft::log_entry entry = log_format::entry_of(one);
-    if (one.kind == record_kind::entry)
-      entries.erase(entries.lower_bound(entry.at.index), entries.end());
-    entries.insert_or_assign(entries.end(), entry.at.index,
-                             logged_entry{{entry.at.term, entry.kind, one.body_bytes},
-                                          raft::term_number{one.third},
-                                          place,
-                                          entry.body});
+    const raft::log_index index{one.first};
+    if (one.kind != record_kind::moved_entry)
+      entries.erase(entries.lower_bound(index), entries.end());
+    entries.insert_or_assign(entries.end(), index, logged_entry_of(one, place));
     break;
   }
+  case record_kind::committed:
+    groups_[one.group].committed = {raft::log_index{one.first}, raft::term_number{one.second}};
+    break;
   case record_kind::vote:
     groups_[one.group].vote = log_format::vote_of(one);
     groups_[one.group].vote_place = place;
@@ -44,8 +61,10 @@ void group_table::apply(const log_format::record& one, uint64_t part, uint64_t f
     groups_[one.group].checkpoint_place = place;
     break;
   case record_kind::drop_entries:
-    if (const auto found = groups_.find(one.group); found != groups_.end())
+    if (const auto found = groups_.find(one.group); found != groups_.end()) {
       found->second.entries.clear();
+      found->second.committed = {};
+    }
     break;
   case record_kind::drop_group:
     groups_.erase(one.group);
@@ -90,6 +109,11 @@ void group_table::link_all() {
   }
 }
 
+void group_table::cut(raft::group_id group, raft::log_index from) {
+  auto& entries = groups_.at(group).entries;
+  entries.erase(entries.lower_bound(from), entries.end());
+}
+
 void group_table::doubt(raft::group_id group) {
   logged_group& one = groups_[group];
   if (!one.checkpoint) one.checkpoint = checkpoint_record{};
@@ -115,6 +139,7 @@ stored_group group_table::load(raft::group_id group) const {
   const logged_group& one = found->second;
   stored.vote = one.vote.value_or(vote_record{});
   stored.checkpoint = one.checkpoint;
+  stored.committed = one.committed;
   stored.before_entries =
       one.entries.empty() ? one.applied() : position_before(*one.entries.begin());
   stored.entries.reserve(one.entries.size());
@@ -133,7 +158,8 @@ std::map<uint64_t, uint64_t> group_table::needed_bytes() const {
       bytes[place.part] += place.bytes;
     for (auto at = group.entries.upper_bound(group.applied().index); at != group.entries.end();
          ++at)
-      bytes[at->second.place.part] += at->second.place.bytes;
+      bytes[at->second.place.part] +=
+          at->second.place.bytes + (at->second.draft != 0 ? at->second.head.bytes : 0);
   }
   return bytes;
 }

@@ -26,6 +26,7 @@ struct logged_entry {
   entry_head head;
   raft::term_number term_before{};
   record_place place;
+  uint64_t draft = 0; // the salt of the draft that has its messages, if it is thin
   std::shared_ptr<const std::string> members; // the body of a change of members
 };
 
@@ -33,6 +34,7 @@ struct logged_group {
   std::optional<vote_record> vote;
   std::optional<checkpoint_record> checkpoint;
   record_place vote_place, checkpoint_place;
+  raft::log_position committed; // as a record has named it; no retirement copies that
   /// Consecutive and linked to the checkpoint, except while a start applies records.
   std::map<raft::log_index, logged_entry> entries;
 
@@ -48,6 +50,8 @@ public:
   bool link(const log_write& write);
   /// After the records of a start: keeps the entries whose chain to the checkpoint is unbroken.
   void link_all();
+  /// Drops the group's entries from this one on.
+  void cut(raft::group_id group, raft::log_index from);
   /// Gives the group a checkpoint in doubt, which is in no part yet.
   void doubt(raft::group_id group);
   /// Drops the entries in parts below this one, and all before them.

@@ -36,6 +36,8 @@ result<std::vector<uint64_t>> log_directory::open() {
     const bool is_mark = name.ends_with(damage_suffix);
     if (is_mark) name.remove_suffix(damage_suffix.size());
     if (is_mark) marked_.emplace(name);
+    if (const uint64_t salt = file_number(entry.name, ".draft"); salt != 0)
+      found_drafts_.push_back(salt);
     const uint64_t number = file_number(name, ".log");
     if (number == 0 || number > UINT64_MAX / 2) continue;
     highest_part_ = std::max(highest_part_, number);
@@ -100,7 +102,7 @@ result<log_format::members_by_group> log_directory::read_members() const {
 }
 
 result<void> log_directory::write_members(const log_format::members_by_group& all) {
-  return replace_file(files_, path_of(members_name), log_format::encode_members(all));
+  return replace_file(files_, path_of(members_name), log_format::encode_members(all, has_drafts));
 }
 
 result<log_key> log_directory::read_key() const {

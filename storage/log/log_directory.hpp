@@ -1,5 +1,5 @@
-// The folder of the node's log: its parts by number, the files `members` and `key`, and the marks
-// of damage.
+// The folder of the node's log: its parts by number, its drafts, the files `members` and `key`, and
+// the marks of damage.
 //
 // A mark `<name>.damaged` is made before a start changes a damaged log, and removed once all groups
 // are durably in doubt. So no crash in between hides the damage, and a marked file goes to the
@@ -34,6 +34,8 @@ struct log_options {
   bool must_exist = false; // the store has had a log: a missing one is damage
   size_t part_bytes = size_t{32} << 20;
   size_t parts_kept = 8;
+  /// Fewer bytes of a draft go whole into the frame too, which saves the draft's sync.
+  size_t min_thin_bytes = size_t{128} << 10;
   /// Hears of damage that a read finds, on the thread of the read.
   std::function<void(const std::string& finding)> on_damage{};
   /// The log keeps it up to date, and while it is short retires all parts that it can.
@@ -47,6 +49,7 @@ public:
   static constexpr const char *members_name = "members", *key_name = "key";
   static constexpr std::string_view quarantine_prefix = "log-";
   static std::string part_name(uint64_t number) { return std::to_string(number) + ".log"; }
+  static std::string draft_name(uint64_t salt) { return std::to_string(salt) + ".draft"; }
 
   log_directory(file_system& files, log_options options);
 
@@ -56,6 +59,8 @@ public:
 
   /// First. Makes the names durable, and returns the numbers of the parts in ascending order.
   result<std::vector<uint64_t>> open();
+  /// Returns the salts of the drafts that `open` has found.
+  const std::vector<uint64_t>& found_drafts() const { return found_drafts_; }
   /// Salt and end are left to the caller.
   result<log_part> open_part(uint64_t number) const;
   /// With a number above all others.
@@ -81,6 +86,8 @@ public:
 
   /// For the server's log.
   std::vector<std::string> notes;
+  /// The parts may have records of format 2, which `write_members` states.
+  bool has_drafts = false;
 
 private:
   error about(const std::string& name, const error& what) const;
@@ -90,6 +97,7 @@ private:
   file_system& files_;
   log_options options_;
   std::set<std::string> marked_, quarantined_;
+  std::vector<uint64_t> found_drafts_;
   uint64_t highest_part_ = 0;
 };
 

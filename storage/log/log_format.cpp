@@ -6,6 +6,7 @@
 
 #include "protocol/compress/crc32c.hpp"
 #include "storage/bytes.hpp"
+#include "storage/log/thin_entry.hpp"
 #include "storage/sealed_file.hpp"
 
 namespace troupe::storage::log_format {
@@ -17,7 +18,7 @@ using format::put;
 
 constexpr std::string_view part_magic{"TRPLOG\r\n", 8}, members_magic{"TRPmem\r\n", 8};
 constexpr std::string_view key_magic{"TRPkey\r\n", 8}, frame_magic{"\xf7TRL", 4};
-constexpr uint16_t known_format = 1;
+constexpr uint16_t first_format = 1, drafts_format = 2;
 /// The last byte of a frame and of its head, so that a write that broke off shows.
 constexpr char end_mark = '\xff';
 constexpr size_t least_shared_bytes = 2048;
@@ -29,15 +30,16 @@ uint32_t sum_of(std::string_view head, std::string_view body) {
 }
 
 /// Unlike `format::with_head` this sums the format too: a flip in it must not keep a node down.
-std::string summed(std::string_view magic, std::string_view body) {
+std::string summed(std::string_view magic, std::string_view body, uint16_t version = first_format) {
   std::string out{magic};
-  format::put_fixed(out, known_format);
-  format::put_fixed(out, known_format); // the lowest format that a reader has to know
+  format::put_fixed(out, version);
+  format::put_fixed(out, version); // the lowest format that a reader has to know
   format::put_fixed(out, sum_of(out, body));
   return out.append(body);
 }
 
-result<std::string_view> summed_body(std::string_view bytes, std::string_view magic) {
+result<std::string_view> summed_body(std::string_view bytes, std::string_view magic,
+                                     uint16_t known_format = first_format) {
   if (bytes.size() < 16 || !bytes.starts_with(magic)
       || get<uint32_t>(&bytes[12]) != sum_of(bytes.substr(0, 12), bytes.substr(16)))
     return damaged_file();
@@ -63,11 +65,12 @@ raft::membership take_members(format::byte_reader& in) {
 }
 
 bool is_entry(const record& one) {
-  return one.kind == record_kind::entry || one.kind == record_kind::moved_entry;
+  return one.kind == record_kind::entry || one.kind == record_kind::moved_entry
+         || one.kind == record_kind::thin_entry;
 }
 
 bool keeps_body(const record& one) {
-  return one.kind == record_kind::checkpoint
+  return one.kind == record_kind::checkpoint || one.kind == record_kind::thin_entry
          || (is_entry(one) && raft::entry_kind{one.detail} == raft::entry_kind::members);
 }
 
@@ -93,7 +96,7 @@ std::optional<record> front_record(std::string_view bytes) {
   if (!in.ok() || one.body_bytes > most_write_bytes || one.stored_bytes() > bytes.size()
       || sum != sum_of(bytes.substr(4, record_head_bytes - 4), stored_body(one, bytes)))
     return std::nullopt;
-  if (one.kind < record_kind::entry || one.kind > record_kind::drop_group) return std::nullopt;
+  if (one.kind < record_kind::entry || one.kind > record_kind::committed) return std::nullopt;
   if (is_entry(one) && (one.first == 0 || raft::entry_kind{one.detail} > raft::entry_kind::members))
     return std::nullopt;
   return one;
@@ -104,6 +107,9 @@ bool take_body(record& one, std::string_view bytes, const data_key* key) {
   if (one.is_encrypted && (key == nullptr || !key->decrypt_all(body, seal_context(bytes.data()))))
     return false;
   if (!body.empty()) one.body = std::make_shared<const std::string>(std::move(body));
+  if (one.kind == record_kind::thin_entry)
+    return raft::entry_kind{one.detail} == raft::entry_kind::command && one.body
+           && decode_thin_entry(*one.body);
   return one.kind != record_kind::checkpoint || checkpoint_of(one);
 }
 
@@ -146,18 +152,18 @@ result<uint64_t> decode_part_header(std::string_view bytes, uint64_t number) {
   return get<uint64_t>(body->data() + 8);
 }
 
-std::string encode_members(const members_by_group& all) {
+std::string encode_members(const members_by_group& all, bool has_drafts) {
   std::string body;
   format::put_number(body, all.size());
   for (const auto& [group, members] : all) {
     format::put_fixed(body, group);
     put_members(body, members);
   }
-  return summed(members_magic, body);
+  return summed(members_magic, body, has_drafts ? drafts_format : first_format);
 }
 
 result<members_by_group> decode_members(std::string_view bytes) {
-  const auto body = summed_body(bytes, members_magic);
+  const auto body = summed_body(bytes, members_magic, drafts_format);
   if (!body) return body.error();
   members_by_group all;
   format::byte_reader in{*body};
@@ -322,13 +328,19 @@ void frame_builder::add(record one) {
   records_.push_back(std::move(one));
 }
 
-void frame_builder::add(const log_write& write) {
+void frame_builder::add(const log_write& write, const thin_bodies& thin) {
   if (write.vote) add(record_of(write.group, *write.vote));
   if (write.drops_entries) add(record{record_kind::drop_entries, write.group});
   if (write.checkpoint) add(record_of(write.group, *write.checkpoint));
   raft::term_number before = write.term_before;
-  for (const raft::log_entry& entry : write.entries)
-    add(record_of(write.group, entry, std::exchange(before, entry.at.term)));
+  for (const raft::log_entry& entry : write.entries) {
+    record one = record_of(write.group, entry, std::exchange(before, entry.at.term));
+    if (const auto found = thin.find(&entry); found != thin.end()) {
+      one.kind = record_kind::thin_entry;
+      one.body = found->second;
+    }
+    add(std::move(one));
+  }
   if (write.forgets_entries) add(record{record_kind::forget_entries, write.group});
   if (write.drops_group) add(record{record_kind::drop_group, write.group});
 }

@@ -1,5 +1,5 @@
 // The bytes of the node's log: parts, frames, records and the files of members and key.
-// docs/internals/storage-format.md lists them.
+// README.md lists them.
 //
 // Pure, but for the nonces of a key. Decoders are safe on any bytes.
 #pragma once
@@ -38,7 +38,9 @@ std::string encode_part_header(uint64_t number, uint64_t salt);
 result<uint64_t> decode_part_header(std::string_view bytes, uint64_t number);
 
 using members_by_group = std::map<raft::group_id, raft::membership>;
-std::string encode_members(const members_by_group& all);
+/// `has_drafts`: the parts may have records of format 2, which earlier releases would take for
+/// damage. They refuse this file then.
+std::string encode_members(const members_by_group& all, bool has_drafts = false);
 /// Errors as above.
 result<members_by_group> decode_members(std::string_view bytes);
 
@@ -54,6 +56,8 @@ enum class record_kind : uint8_t {
   drop_entries = 5,
   forget_entries = 6,
   drop_group = 7,
+  thin_entry = 8, // an entry whose messages stand in a draft: see thin_entry.hpp
+  committed = 9,
 };
 
 struct record {
@@ -64,7 +68,8 @@ struct record {
   bool is_encrypted = false;
   uint32_t body_bytes = 0; // without a seal
   uint32_t offset = 0;     // in its frame
-  /// Decrypted. In the records of a frame only checkpoints and changes of members have it.
+  /// Decrypted. In the records of a frame only checkpoints, changes of members and thin entries
+  /// have it.
   std::shared_ptr<const std::string> body{};
 
   uint32_t stored_bytes() const {
@@ -102,13 +107,16 @@ std::optional<std::vector<record>> decode_frame(std::string_view frame, const fr
 /// For a frame with a flaw: some of its bytes never reached the file.
 bool is_unfinished(std::string_view frame, const frame_head& head);
 
+/// The bodies of the entries that are stored thin.
+using thin_bodies = std::map<const raft::log_entry*, std::shared_ptr<const std::string>>;
+
 /// Collects the records of one frame. Large bodies are not copied unless they are encrypted.
 class frame_builder {
 public:
   explicit frame_builder(const data_key* key);
 
   void add(record one);
-  void add(const log_write& write);
+  void add(const log_write& write, const thin_bodies& thin = {});
   const std::vector<record>& records() const { return records_; }
   uint64_t frame_bytes() const;
   /// Once. Fills in the sizes of `head`. The pieces are valid as long as the builder.

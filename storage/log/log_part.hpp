@@ -27,9 +27,11 @@ struct log_part {
   uint64_t end = log_format::sector_bytes; // of its frames
   uint64_t allocated = 0, synced_size = 0;
   zeros_ahead zeros{true};
+  uint64_t drafted = 0;    // bytes that its frames have added to drafts
   uint64_t unsynced = 0;   // bytes of lazy frames before `end`
   bool is_spoiled = false; // the rest of an unfinished frame may follow `end`
 
+  uint64_t weight() const { return end + drafted; }
   bool has_frames() const { return end > log_format::sector_bytes; }
   /// Makes the file so long, unless it is.
   result<void> allocate(file_system& files, uint64_t size);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,6 +10,8 @@
 #include "protocol/raft/ids.hpp"
 
 namespace troupe::storage {
+
+class draft;
 
 struct vote_record {
   raft::term_number term{};
@@ -28,6 +31,12 @@ struct checkpoint_record {
   bool operator==(const checkpoint_record&) const = default;
 };
 
+/// The messages of these entries are to go into a draft, behind those of the entries before them.
+struct drafted_entries {
+  raft::log_index first{}, last{};
+  std::shared_ptr<draft> file;
+};
+
 /// Takes effect in the order of its members, and survives a crash as a whole or not at all.
 struct log_write {
   raft::group_id group{};
@@ -44,6 +53,9 @@ struct log_write {
   bool drops_group = false; // it has left this node
   /// It needs no sync. A power cut may take it, and then takes all later writes too.
   bool is_lazy = false;
+  std::vector<drafted_entries> drafts{}; // the log may ignore them
+  /// With drafts: a committed entry, which the group's own files will show only later.
+  raft::log_position committed{};
 };
 
 struct entry_head {
@@ -61,6 +73,7 @@ struct stored_group {
   raft::log_position before_entries;
   std::vector<entry_head> entries;
   std::vector<raft::log_entry> member_changes; // those behind the checkpoint, with their bodies
+  raft::log_position committed{};              // the last that a write has named; may be gone
 };
 
 } // namespace troupe::storage

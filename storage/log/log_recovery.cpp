@@ -124,6 +124,7 @@ public:
     }
     judge_end(expected);
     log_.table.link_all();
+    if (auto done = check_drafts(); !done) return done.error();
     return std::move(log_);
   }
 
@@ -239,7 +240,49 @@ private:
       log_.table.apply(one, part.number, offset);
       if (one.kind == log_format::record_kind::forget_entries) log_.last_forget = part.number;
       if (one.kind == log_format::record_kind::drop_group) log_.last_drop = part.number;
+      if (one.kind >= log_format::record_kind::thin_entry) directory_.has_drafts = true;
+      if (one.kind != log_format::record_kind::thin_entry) continue;
+      const thin_entry thin = decode_thin_entry(*one.body).value_or(thin_entry{});
+      log_.drafts[thin.salt].last_part = part.number;
+      part.drafted += thin.size;
     }
+  }
+
+  result<std::string> read_whole(const logged_entry& entry) const {
+    const record_place& place = entry.place;
+    const auto part = std::ranges::find(log_.parts, place.part, &log_part::number);
+    const auto bytes = read_part(*part->handle, place.offset, place.bytes);
+    if (!bytes) return bytes.error();
+    const auto one = log_format::decode_record(*bytes, log_.key.key.get());
+    if (!one) return error{errc::io_failed, part->path + " has changed during the start"};
+    return read_thin_entry(directory_, log_.drafts.at(entry.draft).handle.get(),
+                           decode_thin_entry(*one->body).value_or(thin_entry{}));
+  }
+
+  /// A draft is synced before the log names it, so a flaw is never a torn write.
+  result<void> check_drafts() {
+    for (const uint64_t salt : directory_.found_drafts()) {
+      kept_draft& kept = log_.drafts[salt];
+      if (kept.last_part == 0) continue;
+      auto opened = directory_.files().open(directory_.path_of(log_directory::draft_name(salt)));
+      if (!opened) return opened.error();
+      kept.handle = std::move(*opened);
+    }
+    std::vector<std::pair<raft::group_id, raft::log_index>> lost;
+    for (const auto& [id, group] : log_.table.groups())
+      for (auto at = group.entries.upper_bound(group.applied().index); at != group.entries.end();
+           ++at) {
+        if (at->second.draft == 0) continue;
+        const auto entry = read_whole(at->second);
+        if (entry) continue;
+        if (entry.error().code != errc::malformed) return entry.error();
+        damage(log_directory::draft_name(at->second.draft), "messages are damaged or missing");
+        lost.emplace_back(id, at->first);
+        break;
+      }
+    for (const auto& [id, first] : lost)
+      log_.table.cut(id, first);
+    return {};
   }
 
   void judge_end(uint64_t next_part) {

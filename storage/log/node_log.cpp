@@ -64,6 +64,7 @@ result<std::unique_ptr<node_log>> node_log::open(file_system& files, log_options
   log->table_ = std::move(found->table);
   log->members_ = std::move(found->members);
   log->key_ = std::move(found->key);
+  log->drafts_.resume(std::move(found->drafts));
   log->was_damaged_ = !found->damaged.empty() || log->directory_.has_marks();
   const auto done =
       log->was_damaged_ ? log->start_damaged(std::move(*found)) : log->start(std::move(*found));
@@ -80,6 +81,7 @@ result<void> node_log::start(recovered_log found) {
     return done;
   for (const uint64_t number : found.retired)
     if (auto done = directory_.discard(log_directory::part_name(number)); !done) return done;
+  if (auto done = drafts_.discard_below(chain_.parts().front().number); !done) return done;
   if (auto done = directory_.update_key(key_); !done) return done;
   retirement_.on_forget(std::max(found.last_forget, key_.key ? found.last_plain : 0));
   retirement_.on_drop(found.last_drop);
@@ -142,20 +144,38 @@ stored_group node_log::load(raft::group_id group) const {
   return stored;
 }
 
-result<log_format::record> node_log::read_record(file* from, const record_place& place) const {
-  const auto bytes = read_part(*from, place.offset, place.bytes);
-  if (bytes)
-    if (auto one = log_format::decode_record(*bytes, key_.key.get())) return std::move(*one);
-  const std::string finding = !bytes ? bytes.error().context
-                                     : directory_.path_of(log_directory::part_name(place.part))
-                                           + " is damaged at byte " + std::to_string(place.offset);
+node_log::entry_source node_log::source_of(const logged_entry& entry) const {
+  return {entry.place, chain_.handle_of(entry.place.part),
+          entry.draft != 0 ? drafts_.handle_of(entry.draft) : nullptr};
+}
+
+result<log_format::record> node_log::read_record(const entry_source& from) const {
+  const record_place& place = from.place;
+  const auto read_whole = [&]() -> result<log_format::record> {
+    const auto bytes = read_part(*from.part, place.offset, place.bytes);
+    if (!bytes) return bytes.error();
+    auto one = log_format::decode_record(*bytes, key_.key.get());
+    if (!one)
+      return error{errc::malformed, directory_.path_of(log_directory::part_name(place.part))
+                                        + " is damaged at byte " + std::to_string(place.offset)};
+    if (one->kind != log_format::record_kind::thin_entry) return std::move(*one);
+    auto entry = read_thin_entry(directory_, from.draft.get(),
+                                 decode_thin_entry(*one->body).value_or(thin_entry{}));
+    if (!entry) return entry.error();
+    one->kind = log_format::record_kind::entry;
+    one->body = std::make_shared<const std::string>(std::move(*entry));
+    return std::move(*one);
+  };
+  auto one = read_whole();
+  if (one) return one;
+  const std::string& finding = one.error().context;
   directory_.report_damage(place.part, finding);
   return error{errc::io_failed, finding + ": check the disk, and restart the server to repair it"};
 }
 
 result<std::vector<raft::log_entry>> node_log::read(raft::group_id group, raft::log_index from,
                                                     size_t most_bytes) const {
-  std::vector<std::pair<std::shared_ptr<file>, record_place>> places;
+  std::vector<entry_source> places;
   bool is_applied = false;
   {
     const std::lock_guard lock{mutex_};
@@ -164,7 +184,7 @@ result<std::vector<raft::log_entry>> node_log::read(raft::group_id group, raft::
       is_applied = from <= found->second.applied().index;
       size_t bytes = 0;
       for (auto at = entries.find(from); at != entries.end(); ++at) {
-        places.emplace_back(chain_.handle_of(at->second.place.part), at->second.place);
+        places.push_back(source_of(at->second));
         bytes += at->second.head.bytes;
         if (bytes >= most_bytes || places.size() == most_entries_read) break;
       }
@@ -173,8 +193,8 @@ result<std::vector<raft::log_entry>> node_log::read(raft::group_id group, raft::
   if (places.empty())
     return error{errc::not_found, "the log has no entry " + std::to_string(value(from))};
   std::vector<raft::log_entry> entries;
-  for (const auto& [handle, place] : places) {
-    const auto one = read_record(handle.get(), place);
+  for (const entry_source& source : places) {
+    const auto one = read_record(source);
     if (one) entries.push_back(log_format::entry_of(*one));
     else if (!entries.empty()) break;
     // The group's own files have what an applied entry did, so a transfer can stand in for it.
@@ -191,6 +211,7 @@ result<void> node_log::noted(result<void> how) {
 result<void> node_log::commit(std::span<const log_write> writes) {
   if (failure_) return *failure_;
   auto done = noted(write(writes));
+  if (!done) drafts_.close_all();
   if (const auto& volume = directory_.options().volume) volume->after_write();
   return done;
 }
@@ -211,10 +232,16 @@ result<void> node_log::write(std::span<const log_write> writes) {
   if (auto done = check_log_writes(writes); !done) return done;
   if (newest_at_retirement_ != chain_.parts().back().number && !is_full())
     if (auto done = unless_no_space(retire()); !done) return done;
+  const auto drafted = write_drafts(writes);
+  if (!drafted) return drafted.error();
+  chain_.add_drafted(drafted->bytes);
   log_format::frame_builder frame{key_.key.get()};
   std::vector<size_t> ends;
   for (const log_write& one : writes) {
-    frame.add(one);
+    frame.add(one, drafted->thin);
+    if (allows_drafts_ && !one.drafts.empty() && !one.drops_group)
+      frame.add({log_format::record_kind::committed, one.group, value(one.committed.index),
+                 value(one.committed.term)});
     ends.push_back(frame.records().size());
   }
   if (auto done = chain_.make_room(frame.frame_bytes(), frame_purpose::writes); !done) return done;
@@ -226,6 +253,8 @@ result<void> node_log::write(std::span<const log_write> writes) {
   is_idle_ = false;
 
   const uint64_t part = chain_.parts().back().number;
+  for (const auto& [entry, thin] : drafted->thin)
+    drafts_.name(decode_thin_entry(*thin).value_or(thin_entry{}).salt, part);
   const std::lock_guard lock{mutex_};
   for (size_t i = 0, next = 0; i < writes.size(); ++i) {
     for (; next < ends[i]; ++next)
@@ -236,6 +265,20 @@ result<void> node_log::write(std::span<const log_write> writes) {
     if (writes[i].drops_group) retirement_.on_drop(part);
   }
   return {};
+}
+
+result<draft_files::written> node_log::write_drafts(std::span<const log_write> writes) {
+  if (!allows_drafts_ && !is_full()
+      && std::ranges::any_of(writes, [](const log_write& one) { return !one.drafts.empty(); })) {
+    directory_.has_drafts = true;
+    const auto done = directory_.write_members(members_);
+    if (!done && done.error().code == errc::io_failed) return done.error();
+    allows_drafts_ = static_cast<bool>(done);
+  }
+  if (allows_drafts_ && !is_full())
+    return drafts_.write(writes, chain_.parts().back().number, key_.key != nullptr);
+  drafts_.close_all();
+  return draft_files::written{};
 }
 
 result<void> node_log::write_members(std::span<const log_write> writes) {
@@ -295,6 +338,7 @@ result<void> node_log::upkeep(std::chrono::nanoseconds now) {
   if (retirement_.demanded() >= chain_.parts().front().number
       || newest_at_retirement_ != chain_.parts().back().number)
     if (auto done = unless_no_space(retire()); !done) return done;
+  if (auto done = drafts_.discard_below(chain_.parts().front().number); !done) return done;
   if (is_full())
     if (auto done = unless_no_space(chain_.make_room(0, frame_purpose::writes)); !done) return done;
   if (quiet_for >= log_confirm_delay)
@@ -309,7 +353,7 @@ std::vector<part_usage> node_log::usage() const {
   auto needed = table_.needed_bytes();
   std::vector<part_usage> parts;
   for (const log_part& part : chain_.parts())
-    parts.push_back({part.number, part.end, needed[part.number]});
+    parts.push_back({part.number, part.weight(), needed[part.number]});
   return parts;
 }
 
@@ -344,7 +388,8 @@ result<void> node_log::retire() {
       table_.apply(one, chain_.parts().back().number, *offset);
     table_.drop_parts_below(oldest);
   }
-  return chain_.discard_below(oldest);
+  if (auto done = chain_.discard_below(oldest); !done) return done;
+  return drafts_.discard_below(oldest);
 }
 
 result<void> node_log::copy_needed(log_format::frame_builder& frame, uint64_t below) const {
@@ -355,9 +400,8 @@ result<void> node_log::copy_needed(log_format::frame_builder& frame, uint64_t be
       frame.add(log_format::record_of(id, *group.checkpoint));
     for (auto at = group.entries.upper_bound(group.applied().index); at != group.entries.end();
          ++at) {
-      const record_place& place = at->second.place;
-      if (place.part >= below) continue;
-      auto one = read_record(chain_.handle_of(place.part).get(), place);
+      if (at->second.place.part >= below) continue;
+      auto one = read_record(source_of(at->second));
       if (!one) return one.error();
       one->kind = log_format::record_kind::moved_entry;
       frame.add(std::move(*one));

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "protocol/result.hpp"
+#include "storage/log/draft_files.hpp"
 #include "storage/log/group_table.hpp"
 #include "storage/log/log_directory.hpp"
 #include "storage/log/log_records.hpp"
@@ -74,6 +75,7 @@ private:
   result<void> start(recovered_log found);
   result<void> start_damaged(recovered_log found);
   result<void> write(std::span<const log_write> writes);
+  result<draft_files::written> write_drafts(std::span<const log_write> writes);
   result<void> write_members(std::span<const log_write> writes);
   result<uint64_t> append(log_format::frame_builder& frame, uint64_t oldest,
                           bool may_be_lazy = false);
@@ -82,12 +84,20 @@ private:
   std::vector<part_usage> usage() const;
   result<void> retire();
   result<void> copy_needed(log_format::frame_builder& frame, uint64_t below) const;
-  result<log_format::record> read_record(file* from, const record_place& place) const;
+  /// The files stay readable, also if they are retired meanwhile.
+  struct entry_source {
+    record_place place;
+    std::shared_ptr<file> part, draft;
+  };
+  entry_source source_of(const logged_entry& entry) const;
+  /// Returns a thin entry as a whole one.
+  result<log_format::record> read_record(const entry_source& from) const;
   /// Remembers an error that is final.
   result<void> noted(result<void> how);
 
   log_directory directory_;
   part_chain chain_;
+  draft_files drafts_{directory_};
   log_retirement retirement_;
   log_key key_;
   log_format::members_by_group members_;
@@ -98,6 +108,7 @@ private:
   std::optional<std::chrono::nanoseconds> quiet_since_; // the first tick after the last write
   uint64_t newest_at_retirement_ = 0; // a newer part is the reason to look for surplus again
   bool was_damaged_ = false, is_confirmed_ = false, is_idle_ = false;
+  bool allows_drafts_ = false;     // `members` has stated their format since this start
   bool has_stale_members_ = false; // the file may differ from `members_`
 };
 

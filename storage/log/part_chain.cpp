@@ -77,7 +77,7 @@ result<void> part_chain::allocate_ahead(log_part& part, uint64_t bytes) {
 }
 
 result<void> part_chain::make_room(uint64_t bytes, frame_purpose purpose) {
-  if (parts_.back().end >= part_bytes_)
+  if (parts_.back().weight() >= part_bytes_)
     if (auto done = begin_part(bytes); !done) return done;
   log_part& part = parts_.back();
   auto done = allocate_ahead(part, bytes);

@@ -39,6 +39,8 @@ public:
   /// `may_be_lazy`. The frame states that the log begins with the part `oldest`.
   result<uint64_t> append(log_format::frame_builder& frame, uint64_t key_id, uint64_t oldest,
                           bool may_be_lazy);
+  /// Counts bytes of drafts towards the newest part.
+  void add_drafted(uint64_t bytes) { parts_.back().drafted += bytes; }
   /// Makes the lazy frames durable.
   result<void> sync();
   bool is_synced() const { return frames() == next_frame_ - 1; }

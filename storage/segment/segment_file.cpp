@@ -6,6 +6,7 @@
 
 #include "storage/ids/stored_id.hpp"
 #include "storage/segment/compressed_segment.hpp"
+#include "storage/segment/draft.hpp"
 #include "storage/segment/segment_walk.hpp"
 
 namespace troupe::storage {
@@ -75,6 +76,19 @@ result<void> erase_compressed(const stream_files& files, const segment_file& seg
                                       segment.header.cipher != 0 ? files.key.get() : nullptr));
 }
 
+result<void> erase_in_copy(const stream_files& files, const segment_file& segment,
+                           const message_bytes& message) {
+  auto bytes = load_segment(files, segment);
+  if (!bytes) return bytes.error();
+  if (bytes->size() < message.offset + message.size
+      || !blank_if_there({&(*bytes)[message.offset], message.size}, message))
+    return {};
+  const auto done = replace_file(*files.system, segment.path, *bytes);
+  // The log needs that space to retire the draft, after which no copy is needed.
+  if (is_no_space(done)) (void)remove_file(*files.system, segment.path + ".new");
+  return done;
+}
+
 result<void> remove_index_durably(const stream_files& files, uint64_t number) {
   if (auto done = remove_index(files, number); !done) return done;
   if (auto done = remove_file(*files.system, files.group_path(number)); !done) return done;
@@ -90,6 +104,7 @@ result<segment_file> find_segment(const stream_files& files, uint64_t number) {
   if (!opened) return opened.error();
   const auto size = (*opened)->size();
   if (!size) return size.error();
+  segment.is_linked = (*opened)->is_linked();
   auto bytes = read_part(**opened, 0, format::header_bytes);
   if (bytes && !format::decode_header(*bytes)) bytes = read_part(**opened, 0, *size);
   if (!bytes) return bytes.error();
@@ -140,12 +155,14 @@ result<void> encrypt_segment(const stream_files& files, segment_file& segment) {
   return replace_file(*files.system, segment.path, *bytes);
 }
 
-result<void> erase(const stream_files& files, const message_bytes& message) {
+result<void> erase(const stream_files& files, const message_bytes& message, bool takes_records) {
   const auto segment = find_segment(files, message.segment);
   if (!segment) return segment.error().code == errc::not_found ? result<void>{} : segment.error();
   if (message.offset + message.size > segment->size) return {};
   if (auto done = remove_index_durably(files, message.segment); !done) return done;
   if (segment->is_compressed()) return erase_compressed(files, *segment, message);
+  if (segment->is_linked && !takes_records && draft_rules_in_force.spares_linked_files)
+    return erase_in_copy(files, *segment, message);
   const auto opened = files.system->open(segment->path);
   if (!opened) return opened.error();
   auto record = read_part(**opened, message.offset, message.size);

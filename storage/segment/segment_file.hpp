@@ -63,7 +63,8 @@ struct segment_file {
   std::string path;
   format::segment_header header; // guessed from the frames if it is damaged
   bool has_header = false;
-  uint64_t size = 0; // expanded
+  uint64_t size = 0;      // expanded
+  bool is_linked = false; // perhaps as a draft of the log
 
   bool is_compressed() const { return header.codec != 0; }
   bool has_encrypted_records() const { return header.cipher != 0 && !is_compressed(); }
@@ -88,6 +89,8 @@ struct message_bytes {
 };
 /// Overwrites a message with zeros, durably, and removes the lists that name its subject. Does
 /// nothing if the message is not there. A crash in the middle leaves its size and sequence intact.
-result<void> erase(const stream_files& files, const message_bytes& message);
+/// A file with a second name is replaced by a copy, since the log may need its bytes. A segment
+/// that `takes_records` has to keep its file, so its writer ends a draft before the erasure.
+result<void> erase(const stream_files& files, const message_bytes& message, bool takes_records);
 
 } // namespace troupe::storage

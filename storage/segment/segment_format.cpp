@@ -23,6 +23,14 @@ constexpr uint32_t size_mask = (1U << 28) - 1;
 
 stream_seq get_seq(const char* from) { return stream_seq{get<uint64_t>(from)}; }
 
+void put_record_fields(record_kind kind, const message_view& message, size_t size, char* to) {
+  put(to + 4, static_cast<uint32_t>(size) | static_cast<uint32_t>(kind) << 28);
+  put(to + 8, value(message.sequence));
+  put(to + 16, message.time);
+  put(to + 24, static_cast<uint16_t>(message.subject.size()));
+  put(to + 26, static_cast<uint16_t>(message.headers.size()));
+}
+
 } // namespace
 
 void encode_header(const segment_header& header, char* to) {
@@ -133,11 +141,7 @@ std::optional<uint64_t> guess_salt(std::string_view bytes) {
 void encode_record(record_kind kind, const message_view& message, char* to, const data_key* key) {
   const size_t size = record_size(message, key);
   if (key != nullptr) kind = record_kind::encrypted;
-  put(to + 4, static_cast<uint32_t>(size) | static_cast<uint32_t>(kind) << 28);
-  put(to + 8, value(message.sequence));
-  put(to + 16, message.time);
-  put(to + 24, static_cast<uint16_t>(message.subject.size()));
-  put(to + 26, static_cast<uint16_t>(message.headers.size()));
+  put_record_fields(kind, message, size, to);
   char* at = to + record_bytes;
   for (const std::string_view text : {message.subject, message.headers, message.body}) {
     if (!text.empty()) std::memcpy(at, text.data(), text.size());
@@ -146,6 +150,14 @@ void encode_record(record_kind kind, const message_view& message, char* to, cons
   if (key != nullptr)
     key->encrypt({to + record_bytes, size - record_bytes}, {to + 4, record_bytes - 4});
   put(to, crc32c({to + 4, size - 4}));
+}
+
+void encode_message_head(const message_view& message, char* to) {
+  put_record_fields(record_kind::message, message, record_size(message, nullptr), to);
+  uint32_t sum = crc32c({to + 4, record_bytes - 4});
+  for (const std::string_view text : {message.subject, message.headers, message.body})
+    sum = crc32c(text, sum);
+  put(to, sum);
 }
 
 void blank_record(std::span<char> bytes) {

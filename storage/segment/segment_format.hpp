@@ -29,6 +29,8 @@ inline constexpr uint16_t current = 1; // written, and the highest that is read
 inline constexpr size_t header_bytes = 128;
 inline constexpr size_t frame_bytes = 48;
 inline constexpr size_t record_bytes = 28;
+/// Writers begin a new frame rather than exceed this, with the frame's own bytes.
+inline constexpr size_t max_frame_bytes = size_t{64} * 1024;
 inline constexpr size_t max_record_bytes = (1U << 28) - 1;
 /// Beyond all messages, so that the sequence behind one never wraps.
 inline constexpr stream_seq max_sequence{UINT64_MAX};
@@ -99,6 +101,8 @@ inline size_t record_size(const message_view& message, const data_key* key) {
 /// `encrypted`.
 void encode_record(record_kind kind, const message_view& message, char* to,
                    const data_key* key = nullptr);
+/// Writes the `record_bytes` in front of a plain message's texts.
+void encode_message_head(const message_view& message, char* to);
 void append_record(std::string& out, record_kind kind, const message_view& message,
                    const data_key* key);
 /// True if the record is a message, an encrypted one if there is a key. That is decrypted in place:

@@ -171,9 +171,14 @@ private:
     for (size_t i = vouching_; i < kept_; ++i) {
       segment_file& segment = segments_[i];
       if (segment.is_compressed()) continue;
+      if (auto done = load(i); !done) return done;
+      // Damage has cost the job that adopted this draft, and the log still needs its messages.
+      if (segment.is_linked && i + 1 == kept_ && end_ == segment.header.bytes) {
+        segment.size = end_;
+        return replace_file(*files_.system, segment.path, std::string_view{bytes_}.substr(0, end_));
+      }
       const auto opened = files_.system->open(segment.path);
       if (!opened) return opened.error();
-      if (auto done = load(i); !done) return done;
       if (i + 1 == kept_ && std::exchange(segment.size, end_) > end_)
         if (auto done = (*opened)->truncate(end_); !done) return done;
       const uint64_t from = i == vouching_ ? vouched_ : 0;

@@ -56,6 +56,7 @@ public:
                                              std::shared_ptr<const stream_files> files);
   /// Closes the files of segments that are gone, so that their space is free.
   void close_removed();
+  void close_files() { open_ = take_awaited_files(); }
   /// Frees the windows into such segments.
   void forget_removed();
   /// Returns the files that a prefetch has yet to open, for the reader that replaces this one.

@@ -97,6 +97,7 @@ private:
       if (has_losses || range.first < first_) removed_.push_back(range);
     erased_.insert(erased_.end(), summary->erased.begin(), summary->erased.end());
     report_.needs_new_segment = summary->is_closed || file.is_compressed() || in->end != file.size;
+    report_.is_last_linked = file.is_linked;
     const int64_t newest = summary->newest_with_headers;
     if (known_.visit && newest != segment_summary::never)
       with_headers_.push_back({&file, in.get(), summary->marks.next, newest});
@@ -251,7 +252,7 @@ private:
       if (const member_range members = members_of(files_, index_, message.segment);
           !members.empty())
         drop_group_list(members.front());
-      if (auto done = erase(files_, message); !done) return done;
+      if (auto done = erase(files_, message, false); !done) return done;
     }
     return {};
   }

@@ -27,6 +27,7 @@ struct recovery_report {
   std::vector<sequence_range> lost; // damaged messages that had been confirmed
   uint64_t cut_bytes = 0;           // of writes that a crash interrupted
   std::vector<std::string> notes;   // for the log: each damage with its file and offset
+  bool is_last_linked = false;      // the last segment has a second name
   bool needs_new_segment = false;   // the last one is damaged or full
   bool is_vouched = true;           // a frame says that the last job is durable
   raft::log_position mark;          // the last one in the files

@@ -40,23 +40,47 @@ stream_writer::stream_writer(std::shared_ptr<const stream_files> files, writer_o
 // Encoding.
 
 void stream_writer::rotate() {
+  close_segment();
+  begin_segment();
+}
+
+void stream_writer::close_segment() {
+  if (is_drafting()) drop_draft();
   if (!frame_open_) open_frame(0);
   close_frame(frame_end::segment);
   active().index.seal();
   sealing_.push_back(index_.segments.back());
-  begin_segment();
 }
 
-void stream_writer::begin_segment() {
+void stream_writer::begin_draft(std::shared_ptr<draft> file) {
+  close_segment();
+  begin_segment(file->salt);
+  draft_ = std::make_unique<drafted_segment>(std::move(file), index_.segments.back());
+}
+
+void stream_writer::end_draft() {
+  if (draft_) draft_->is_complete = true;
+}
+
+void stream_writer::set_mark(raft::log_position at, bool is_in_last_segment) {
+  mark_ = at;
+  has_mark_ = is_in_last_segment;
+  if (!is_drafting() || !frame_open_) return;
+  close_frame(frame_end::frame);
+  draft_->outline.last = at;
+  draft_->entry_bytes = draft_->outline.end;
+}
+
+void stream_writer::begin_segment(uint64_t salt) {
   format::segment_header header;
   header.stream_id = options_.stream_id;
   header.number = header.last_number = index_.segments.empty() ? 1 : active().last_number + 1;
   header.first = index_.marks.next;
   header.last_time = index_.marks.last_time;
-  header.salt = options_.random();
+  header.salt = salt;
   header.cipher = files_->key ? 1 : 0;
   cover_ = !index_.segments.empty();
-  has_mark_ = false;
+  has_mark_ = is_linked_ = false;
   closed_bytes_.reset();
   const auto fresh = std::make_shared<segment>(header, files_->segment_path(header.number));
   index_.segments.push_back(fresh);
@@ -93,7 +117,7 @@ char* stream_writer::reserve(size_t size, stream_seq sequence) {
     rotate();
   if (frame_open_) {
     const block& in = *pieces_.back().data;
-    if (in.used - frame_at_ + size > max_frame_bytes || in.used + size > in.capacity)
+    if (in.used - frame_at_ + size > format::max_frame_bytes || in.used + size > in.capacity)
       close_frame(frame_end::frame);
   }
   if (!frame_open_) open_frame(size);
@@ -107,9 +131,12 @@ char* stream_writer::reserve(size_t size, stream_seq sequence) {
 }
 
 void stream_writer::open_frame(size_t room) {
-  const size_t needed = format::frame_bytes + room;
+  // The frames of a draft do not depend on the ends of blocks.
+  const size_t needed =
+      std::max(format::frame_bytes + room, is_drafting() ? format::max_frame_bytes : 0);
   if (pieces_.empty() || pieces_.back().data->capacity - pieces_.back().data->used < needed)
-    add_block(needed);
+
+    add_block(is_drafting() ? std::max(needed, max_block_bytes) : needed);
   block& in = *pieces_.back().data;
   frame_open_ = true;
   frame_records_ = 0;
@@ -156,6 +183,10 @@ uint64_t stream_writer::append(format::record_kind kind, const message_view& mes
   has_messages_ |= kind == format::record_kind::message;
   char* const at = reserve(size, message.sequence);
   format::encode_record(kind, message, at, key);
+  if (is_drafting()) [[unlikely]] {
+    if (kind != format::record_kind::message) drop_draft();
+    else draft_->outline.add(message.sequence, active().end - size, size);
+  }
   return active().end - size;
 }
 
@@ -272,6 +303,9 @@ void stream_writer::replace(const std::string& copy, std::shared_ptr<segment> in
 }
 
 std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
+  if (is_drafting() || !erases_.empty()) drop_draft();
+  if (is_linked_ && std::ranges::contains(erases_, active().number, &message_bytes::segment))
+    rotate();
   put_ids();
   put_removals();
   rotate_for_space();
@@ -288,6 +322,7 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   auto job = std::make_shared<write_job>();
   open_job ends;
   add_writes(*job, ends);
+  add_draft(*job, ends);
   plan_space(*job, ends);
   add_removals(*job);
   job->saved_ids_ = std::move(saved_ids);
@@ -344,6 +379,18 @@ void stream_writer::add_writes(write_job& job, open_job& ends) {
     if (in->file) step_of(job, ends, in).most_ahead = 0;
 }
 
+void stream_writer::add_draft(write_job& job, open_job& ends) {
+  const auto adopted = std::move(draft_);
+  if (!adopted || !adopted->in->file) return;
+  write_job::write_step& step = step_of(job, ends, adopted->in);
+  invariant(step.create && step.offset == 0 && step.end > adopted->outline.end);
+  step.drafted = std::move(adopted->file);
+  step.outline = adopted->outline;
+  adopting_bytes_ = adopted->entry_bytes;
+  adopting_job_ = jobs_ + 1;
+  is_linked_ = adopted->in == index_.segments.back();
+}
+
 bool stream_writer::is_obsolete(size_t position) const {
   const auto& segments = index_.segments;
   if (position + 1 >= segments.size()) return false;
@@ -356,6 +403,7 @@ bool stream_writer::is_obsolete(size_t position) const {
 
 void stream_writer::add_removals(write_job& job) {
   job.erases_ = std::exchange(erases_, {});
+  job.open_segment_ = active().number;
   job.renames_ = std::exchange(renames_, {});
   job.removals_ = std::exchange(removals_, {});
   for (const uint64_t number : std::exchange(index_.unused_indexes, {}))
@@ -429,6 +477,7 @@ void stream_writer::committed(write_job& job) {
     rename_job_ = 0;
     if (renamed_) std::exchange(renamed_, nullptr)->temporary_path.clear();
   }
+  if (adopting_job_ <= job.number()) adopting_bytes_ = 0;
   job.writes_.clear(); // lets go of the blocks
   job.syncs_.clear();
   trim(std::min(options_.recent_bytes, buffer_bytes()));

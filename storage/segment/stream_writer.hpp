@@ -19,6 +19,7 @@
 #include "storage/ids/stream_ids.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/message.hpp"
+#include "storage/segment/draft.hpp"
 #include "storage/segment/segment.hpp"
 #include "storage/segment/segment_format.hpp"
 #include "storage/store_space.hpp"
@@ -44,7 +45,20 @@ public:
   uint64_t append(format::record_kind kind, const message_view& message);
 
   /// Leaves the last segment as it is, and begins a new one.
-  void begin_segment();
+  void begin_segment() { begin_segment(options_.random()); }
+
+  /// Begins a segment with the layout of that draft. Call it between two entries.
+  void begin_draft(std::shared_ptr<draft> file);
+  /// Lets the next job adopt the draft. Call it after the mark of the draft's last entry.
+  void end_draft();
+  /// The segment goes on as an ordinary one. So it does after any job, or a record that is no
+  /// message.
+  void drop_draft() { draft_.reset(); }
+  bool is_drafting() const { return draft_ && !draft_->is_complete; }
+  /// Returns the part of `unwritten` that the entries of the last two drafts have.
+  uint64_t drafted() const { return (draft_ ? draft_->entry_bytes : 0) + adopting_bytes_; }
+  /// The last segment may be a draft of the log.
+  void note_link() { is_linked_ = true; }
 
   /// A message that was removed from the middle; a frame only tells what the first one is.
   void removed(stream_seq sequence) { removed_.push_back(sequence); }
@@ -68,10 +82,7 @@ public:
 
   /// The next job ends with the mark and the stream's last time, unless the last segment has them
   /// already. So does each job that begins a segment: older segments may go.
-  void set_mark(raft::log_position at, bool is_in_last_segment = false) {
-    mark_ = at;
-    has_mark_ = is_in_last_segment;
-  }
+  void set_mark(raft::log_position at, bool is_in_last_segment = false);
   raft::log_position mark() const { return mark_; }
 
   store_space space() const;
@@ -99,7 +110,6 @@ public:
 private:
   static constexpr size_t min_block_bytes = 4 * 1024;
   static constexpr size_t max_block_bytes = 256 * 1024;
-  static constexpr size_t max_frame_bytes = 64 * 1024;
   static constexpr size_t max_spare_blocks = 4;
 
   struct job_end {
@@ -113,9 +123,19 @@ private:
     std::vector<job_end> ends;
   };
 
+  struct drafted_segment {
+    std::shared_ptr<draft> file;
+    std::shared_ptr<segment> in;
+    draft_outline outline{};
+    uint64_t entry_bytes = 0; // up to the last mark
+    bool is_complete = false;
+  };
+
   segment& active() { return *index_.segments.back(); }
   bool changes_files() const { return !renames_.empty() || !removals_.empty() || !erases_.empty(); }
   void rotate();
+  void close_segment();
+  void begin_segment(uint64_t salt);
   void rotate_for_space();
   /// For blocks that readers find in memory.
   size_t buffer_bytes() const;
@@ -135,6 +155,7 @@ private:
   void add_writes(write_job& job, open_job& ends);
   write_job::write_step& step_of(write_job& job, open_job& ends,
                                  const std::shared_ptr<segment>& in);
+  void add_draft(write_job& job, open_job& ends);
   void add_syncs(write_job& job, open_job& ends);
   /// Returns whether the file of the segment at this position may go, if those before it may.
   bool is_obsolete(size_t position) const;
@@ -174,6 +195,11 @@ private:
 
   raft::log_position mark_; // none in a stream that was never replicated
   bool has_mark_ = false;   // the last segment
+
+  std::unique_ptr<drafted_segment> draft_;
+  uint64_t adopting_bytes_ = 0, adopting_job_ = 0; // the newest such job, until it is committed
+  /// The last segment may have a second name. An erasure replaces such a file, so it ends first.
+  bool is_linked_ = false;
 
   std::vector<stream_seq> removed_;
   std::vector<stream_seq> erased_;

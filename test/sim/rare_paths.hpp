@@ -87,6 +87,7 @@ enum class rare_path : uint8_t {
   missed_page,
   paged_read,
   end_of_paging,
+  adopted_draft,
   // releases
   way_back,
   refused_upgrade,
@@ -213,6 +214,7 @@ inline constexpr std::array rare_path_names{
     "a store missed a page",
     "a page of an index was read",
     "an update ended the paging of a stream",
+    "a replica adopted a draft",
     "a server went back to the earlier release",
     "an older member kept the level from rising",
     "the level rose in the midst of faults",

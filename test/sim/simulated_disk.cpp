@@ -41,6 +41,9 @@ public:
   result<void> rename(const std::string& from, const std::string& to) override {
     return pass([&] { return files_->rename(from, to); });
   }
+  result<void> link(const std::string& from, const std::string& to) override {
+    return pass([&] { return files_->link(from, to); });
+  }
   result<void> remove(const std::string& path) override {
     return pass([&] { return files_->remove(path); });
   }
@@ -88,6 +91,7 @@ public:
   result<void> allocate(uint64_t offset, uint64_t size) override {
     return in_->pass([&] { return file_->allocate(offset, size); });
   }
+  bool is_linked() override { return file_->is_linked(); }
   result<void> truncate(uint64_t size) override {
     return in_->pass([&] { return file_->truncate(size); });
   }

@@ -36,9 +36,9 @@ public:
   bool has_descriptors = true;
   bool can_allocate = true; // otherwise allocate() succeeds and reserves nothing
   bool fails_reads = false; // with EIO
-  bool moves_folders = true;
+  bool moves_folders = true, has_links = true;
 
-  uint64_t syncs = 0, reads = 0, read_bytes = 0;
+  uint64_t syncs = 0, reads = 0, read_bytes = 0, written_bytes = 0, links = 0;
   bool is_cached = false;        // no read would have to wait
   bool is_cold = false;          // each would
   bool has_cached_names = false; // open_cached() succeeds
@@ -52,8 +52,10 @@ public:
   /// The sizes of all files whose paths begin so.
   uint64_t used(std::string_view prefix = {}) const {
     uint64_t sum = 0;
+    std::set<const content*> linked;
     for (const auto& [path, in] : names_)
-      if (path.starts_with(prefix)) sum += in->current.size();
+      if (path.starts_with(prefix) && (!in->was_linked || linked.insert(in.get()).second))
+        sum += in->current.size();
     return sum;
   }
   long open_files() const { return handles_.use_count() - 1; }
@@ -125,6 +127,15 @@ public:
     else return missing(from);
     return {};
   }
+  result<void> link(const std::string& from, const std::string& to) override {
+    if (!works()) return stopped();
+    if (!has_links || names_.contains(to)) return file_system::link(from, to);
+    if (!names_.contains(from)) return missing(from);
+    names_[from]->was_linked = true;
+    ++links;
+    change({to, "", names_[from]});
+    return {};
+  }
   result<void> remove(const std::string& path) override {
     if (!works()) return stopped();
     if (folders_.erase(path) != 0) {
@@ -184,6 +195,7 @@ private:
     std::vector<write> pending;
     int errors = 0; // each handle that was open reports them once
     uint64_t bad_byte = ~uint64_t{0};
+    bool was_linked = false;
   };
   using names = std::map<std::string, std::shared_ptr<content>>;
   struct name_change {
@@ -214,6 +226,7 @@ private:
       for (const iovec& piece : pieces)
         bytes.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
       const bool works = in_.works();
+      in_.written_bytes += bytes.size();
       if (!has_room_up_to(offset + bytes.size())) return no_space();
       // A process that stops in the middle of a write has written a part. Linux splits a write only
       // between pages, and the log relies on that when it clears one sector.
@@ -245,6 +258,9 @@ private:
       if (!has_room_up_to(offset + size)) return no_space();
       of_->current.resize(std::max<uint64_t>(offset + size, of_->current.size()));
       return {};
+    }
+    bool is_linked() override {
+      return of_->was_linked && std::ranges::count(in_.names_, of_, &names::value_type::second) > 1;
     }
     result<void> truncate(uint64_t size) override {
       if (!in_.works()) return in_.stopped();

@@ -218,11 +218,13 @@ TEST_CASE_METHOD(three_frames, "node_log: damage that a read finds", "[log]") {
 TEST_CASE_METHOD(three_frames, "node_log: a newer format is refused by name", "[log]") {
   const std::string name = GENERATE("s/log/1.log", "s/log/2.log", "s/log/members");
   std::string bytes = bytes_of(name);
-  bytes[8] = bytes[10] = 2;
+  const int known = name.ends_with("members") ? 2 : 1;
+  bytes[8] = bytes[10] = static_cast<char>(known + 1);
   format::put(&bytes[12], crc32c(bytes.substr(0, 12)) ^ crc32c(bytes.substr(16, 496)));
   put(name, bytes);
   const auto paths = files.paths();
   CHECK(try_open().error().context
-        == name + ": the file has format 2, this release reads formats up to 1");
+        == name + ": the file has format " + std::to_string(known + 1)
+               + ", this release reads formats up to " + std::to_string(known));
   CHECK(files.paths() == paths);
 }

@@ -81,6 +81,14 @@ class Released(ReplicaCase):
         self.compare(nodes, expected)
         self.assertNotIn("damaged", self.cluster.log())
 
+    def test_drafts(self) -> None:
+        """On each killed node, S has adopted one draft. Its last messages are only in an open one, behind the checkpoint."""
+        nodes = self.plan([ON] * 3)
+        expected = self.unpack("drafts-1.tar.gz")
+        self.cluster.start()
+        self.compare(nodes, expected)
+        self.assertNotRegex(self.cluster.log(), r"\[ERR\] (?!Error trying to connect)|damaged|copies what it lacks")
+
     def test_votes_of_a_memory_stream_and_fences_of_acks(self) -> None:
         """M has had seven terms. The consumer C of S has two jobs out, and its namesake had delivered the first."""
         nodes = self.plan([ON] * 3)

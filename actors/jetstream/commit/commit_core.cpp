@@ -68,7 +68,7 @@ void commit_core::count_job(commit_unit& unit, bool is_awaited) {
 
 std::optional<commit_unit> commit_core::take_unit(nanos now) {
   using durability = storage::stream_store::durability;
-  if (gathers(now)) return std::nullopt;
+  if (awaits_draft() || gathers(now)) return std::nullopt;
   const bool retries = has_come(retry_at_, now), syncs = now >= sync_due();
   if (syncs) sync_at_ = nanos::max();
   const bool rests = has_come(rest_at_, now);
@@ -140,6 +140,7 @@ held_answers commit_core::give_up() {
 }
 
 commit_core::nanos commit_core::next_due() const {
+  if (awaits_draft()) return nanos::max();
   return std::min({log_at_, sync_due(), rest_at_, retry_at_});
 }
 

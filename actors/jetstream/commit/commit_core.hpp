@@ -82,6 +82,8 @@ public:
   nanos next_due() const;
 
 private:
+  /// While the store fills a draft, only `sync` and `flush` bring a unit.
+  bool awaits_draft() const { return store_.is_drafting() && sync_at_ != nanos::min(); }
   bool gathers(nanos now) const;
   nanos sync_due() const;
   std::shared_ptr<storage::consumer_job> take_log_job(bool syncs, bool is_deferred);

@@ -100,6 +100,9 @@ result<void> open_log(node_storage& node, std::int64_t max_storage) {
   deferral_limits& deferral = node.disk_space.deferral = node.setup.deferral;
   deferral.max_bytes = std::min(
       deferral.max_bytes, static_cast<std::int64_t>(options.part_bytes * options.parts_kept / 4));
+  draft_limits& drafts = node.disk_space.drafts = node.setup.drafts;
+  if (options.part_bytes * options.parts_kept < 4 * drafts.bytes) drafts.streams = 0;
+  options.min_thin_bytes = drafts.large_write;
   options.on_damage = [watch = node.watch](const std::string& finding) {
     log::warn("JetStream: an entry of the log cannot be read: {}", finding);
     watch->on_quarantined();

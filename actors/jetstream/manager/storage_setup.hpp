@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "actors/jetstream/space/deferral_limits.hpp"
+#include "actors/jetstream/space/draft_limits.hpp"
 #include "storage/disk_reserve.hpp"
 #include "storage/journal.hpp"
 #include "storage/stream_store.hpp"
@@ -27,6 +28,7 @@ struct storage_setup {
   bool pages = true;                          // false: the streams get no cache
   std::function<bool()> withholds_page{};     // see store_options
   deferral_limits deferral{};                 // a small log lowers its bytes
+  draft_limits drafts{};                      // a small log has none
 };
 
 } // namespace troupe::jetstream

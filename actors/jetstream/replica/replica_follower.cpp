@@ -85,6 +85,7 @@ result<void> replica_follower::apply_entries(raft::log_index republished) {
       break;
     }
     const raft::log_entry* entry = p_.member.next_command();
+    advance_drafts();
     if (entry == nullptr) break;
     const std::string_view body = entry->body ? std::string_view(*entry->body) : std::string_view();
     const bool compares = !has_hole() && entry->at.index > compares_after_;
@@ -106,7 +107,27 @@ result<void> replica_follower::apply_entries(raft::log_index republished) {
     p_.member.pop_command();
     p_.core.note_removals();
   }
+  advance_drafts();
   return {};
+}
+
+void replica_follower::advance_drafts() {
+  drafts_.advance(p_.turns.home().now());
+  p_.alarm.not_after(drafts_.next_due());
+}
+
+std::uint64_t replica_follower::take_synced_unit() {
+  p_.commits.sync();
+  std::optional<commit_unit> unit = p_.commits.take_unit(p_.turns.home().now());
+  if (!unit) return 0;
+  const std::uint64_t number = unit->number;
+  hold(std::move(*unit));
+  return number;
+}
+
+void replica_follower::on_proposed(raft::log_index index, std::size_t bytes) {
+  on_entry(bytes);
+  drafts_.on_proposed(index, bytes, p_.turns.home().now());
 }
 
 void replica_follower::on_entry(std::size_t bytes) {
@@ -129,6 +150,7 @@ void replica_follower::set_urgent(bool is_urgent) {
                || p_.member.needs_transfer() || (p_.disk.volume && p_.disk.volume->is_short());
   write_delay_ = p_.disk.deferral.write_delay(
       is_urgent_ ? 0 : p_.disk.writers.load(std::memory_order_relaxed));
+  drafts_.set_urgent(is_urgent_ || !is_consistent());
   if (is_urgent_ && deferral_.bytes() > 0) deferral_.end();
   deferral_.on_time(p_.turns.home().now());
   apply_lag();
@@ -261,6 +283,7 @@ void replica_follower::hold(commit_unit unit) {
 }
 
 bool replica_follower::on_written(const commit_unit& unit) {
+  drafts_.on_written(unit.number, unit.messages && unit.messages->adopts_draft());
   const std::optional<durable_state> state = units_.on_written(unit.number);
   if (!state) return true;
   if (p_.commits.is_log_full()) {

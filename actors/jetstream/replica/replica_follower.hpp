@@ -10,6 +10,7 @@
 
 #include "actors/jetstream/commit/commit_core.hpp"
 #include "actors/jetstream/replica/deferral_core.hpp"
+#include "actors/jetstream/replica/draft_keeper.hpp"
 #include "actors/jetstream/replica/held_units.hpp"
 #include "actors/jetstream/replica/transfer_receiver.hpp"
 #include "actors/jetstream/space/space_meter.hpp"
@@ -29,6 +30,7 @@ struct follower_parts {
   stream_turns& turns;
   alarm_timer& alarm;
   space_meter& disk; // of the node
+  std::uint64_t max_backlog;
 };
 
 class replica_follower {
@@ -51,8 +53,10 @@ public:
   }
   /// The node has no room for a transfer.
   void set_blocked(bool is_blocked) { is_blocked_ = is_blocked; }
-  /// An entry was applied, or taken as the leader.
-  void on_entry(std::size_t bytes);
+  /// Counts an entry that the leader has taken from the files, and proposed.
+  void on_proposed(raft::log_index index, std::size_t bytes);
+  /// Lets drafts begin and end, at the end of an entry.
+  void advance_drafts();
 
   /// Sets the lag of the files, at the start of a turn. `is_urgent`: they must not lag.
   void set_urgent(bool is_urgent);
@@ -91,6 +95,8 @@ private:
   void tidy();
   /// Sets the flag until another thread has fetched what the store has missed.
   void await_read(stream_seq missing, const std::shared_ptr<bool>& flag);
+  void on_entry(std::size_t bytes);
+  std::uint64_t take_synced_unit();
   void defer(std::size_t bytes);
   void apply_lag();
 
@@ -98,6 +104,8 @@ private:
   storage::apply_listener listener_;
   held_answers republishes_;
   held_units units_;
+  draft_keeper drafts_{{p_.member, p_.core, p_.turns, p_.disk, p_.max_backlog,
+                        [this] { return take_synced_unit(); }}};
   deferral_core deferral_{p_.disk.deferral.max_time};
   space_meter::part deferred_{p_.disk.deferred};
   nanos write_delay_ = deferral_limits::min_write_delay;

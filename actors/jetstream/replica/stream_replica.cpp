@@ -90,7 +90,8 @@ void stream_replica::use_files(const role_files& files) {
   if (files.hole != storage::hole_kind::none) begin_recall();
   if (repair_.has_flaws() || repair_.order()) return;
   follower_.emplace(follower_parts{label_of(s_.setup), member_, s_.core, *files_, *commits_,
-                                   s_.turns, s_.alarm, *s_.setup.tools->disk_space},
+                                   s_.turns, s_.alarm, *s_.setup.tools->disk_space,
+                                   s_.setup.tools->most_waiting_bytes},
                     repair_.hole());
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "actors/jetstream/space/deferral_limits.hpp"
+#include "actors/jetstream/space/draft_limits.hpp"
 #include "storage/volume_gauge.hpp"
 
 namespace troupe::jetstream {
@@ -20,7 +21,9 @@ struct space_meter {
   std::atomic<std::int64_t> grouping_due{0};    // by the steady clock: no group list begins earlier
   std::shared_ptr<storage::volume_gauge> volume; // of a cluster node's disk
   std::atomic<std::int64_t> deferred{0};         // bytes of entries whose sync replicas defer
-  deferral_limits deferral;                      // set before any stream opens
+  std::atomic<std::int64_t> drafting{0};         // streams
+  deferral_limits deferral;                      // these two are set before any stream opens
+  draft_limits drafts;
 
   std::uint64_t taken_bytes() const {
     return static_cast<std::uint64_t>(taken.load(std::memory_order_relaxed));

@@ -8,6 +8,7 @@
 // the stream's reactor.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -134,6 +135,13 @@ public:
   bool take_sync_demand() { return std::exchange(is_sync_demanded_, false); }
   /// Bytes that are staged and not committed.
   std::uint64_t unwritten() const { return store_->totals().unwritten; }
+  /// The same without those that a draft has stored, which must hold no publisher.
+  std::uint64_t backlog_bytes() const {
+    const std::uint64_t all = unwritten(), drafted = store_->drafted_bytes();
+    return all - std::min(all, drafted - std::min(drafted, uncommitted_bytes_));
+  }
+  /// Notes the size of the entries that the group has not committed and logged yet.
+  void set_uncommitted(std::uint64_t bytes) { uncommitted_bytes_ = bytes; }
   /// After a failure of the disk: goes on with what is stored there. `keeps_ids`: also with the ids
   /// of the messages that it had skipped or removed.
   retired_ids replace(opened_store store, bool keeps_ids = false);
@@ -199,7 +207,7 @@ private:
   bool disk_is_full_ = false, drops_markers_ = false, is_sync_demanded_ = false;
   bool server_refused_ = false, account_refused_ = false, awaits_resident_store_ = false;
   std::vector<std::string> warnings_;
-  std::uint64_t generation_ = 0;
+  std::uint64_t generation_ = 0, uncommitted_bytes_ = 0;
 
   message_expiry expiry_;
   message_schedules schedules_;

@@ -187,7 +187,7 @@ private:
   void seal_receipts();
   void take_copy(const routing::message& m);
   void trace(const routing::message& m);
-  stream_backlog backlog() const { return {waiting_messages_, core_->unwritten()}; }
+  stream_backlog backlog() const { return {waiting_messages_, core_->backlog_bytes()}; }
   bool outruns_budget() const;
 
   /// `blocked` is set while the step's message is being read.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <map>
 #include <numeric>
 #include <set>
@@ -99,6 +100,7 @@ void count_paths(cluster_simulation& world, const workload& clients) {
         ++world.paths[rare_path::unanswered_write_stored];
   for (simulated_host& host : world.hosts) {
     world.add_to_digest(std::to_string(host.disk.files().calls()));
+    world.paths[rare_path::adopted_draft] += host.disk.files().links;
     for (const std::string& path : host.disk.files().paths())
       if (path.ends_with(".seg")
           && storage::file_number(path.substr(path.rfind('/') + 1), ".seg") > 1)
@@ -247,6 +249,10 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   sizes.log_part_bytes = uint64_t{2048} << world.below(4);
   sizes.deferral.max_time = 1s * (1 << world.below(4));
   if (world.below(2) == 0) sizes.deferral.delay_per_writer = 300ms;
+  if (std::countr_zero(sizes.recent_bytes) % 2 == 0) { // half of the seeds
+    sizes.drafts.bytes = sizes.segment_bytes / 2 / (sizes.journal_bytes / 4096);
+    sizes.drafts.large_write = sizes.log_part_bytes > 4096 ? 0 : 100;
+  }
   sizes.spare_step_bytes = 4096;
   if (shape.regions > 1 && world.below(4) != 0) world.distance = 100ms;
   for (const size_t node : all) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "actors/jetstream/replica/replica_rules.hpp"
+#include "storage/segment/draft.hpp"
 #include "test/actors/fixtures/actor_fixture.hpp"
 #include "test/catch.hpp"
 #include "test/sim/jetstream/jetstream_scenario.hpp"
@@ -70,7 +71,7 @@ std::vector<rare_path> paths_of(const jetstream_shape& shape) {
   if (shape.replicas == 3 && shape.nodes == 3 && !shape.is_in_memory)
     paths.insert(paths.end(),
                  {flipped_stream, cut_stream, rotten_segment, damaged_catalog, full_disk, repair,
-                  direct_get, old_store, node_at_limit, declined_entry});
+                  direct_get, old_store, node_at_limit, declined_entry, adopted_draft});
   return paths;
 }
 
@@ -356,6 +357,14 @@ TEST_CASE("simulated JetStream: a seed fails without any one rule of the replica
   SECTION("confirms_absence") {
     CHECK(violation_without(&rules::confirms_absence, three_replicas) != "");
   }
+}
+
+TEST_CASE("simulated JetStream: a seed fails if the log names a draft before its sync",
+          "[jetstream][thorough]") {
+  storage::draft_rules_in_force.syncs_before_log = false;
+  const std::string found = first_violation(three_replicas, 1000);
+  storage::draft_rules_in_force = {};
+  CHECK(found != "");
 }
 
 TEST_CASE("simulated JetStream: a seed repeats each answer at the same time",

@@ -1,0 +1,75 @@
+#include "actors/jetstream/replica/draft_core.hpp"
+
+#include <chrono>
+#include <cstdint>
+
+#include "test/catch.hpp"
+
+namespace troupe::jetstream {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct drafting_stream {
+  /// Sends entries of 64 KiB, and returns how many of them were outside of drafts.
+  int send(int count, std::uint64_t unlogged, std::chrono::nanoseconds interval) {
+    int outside = 0;
+    for (; count > 0; --count) {
+      outside += core.is_open() ? 0 : 1;
+      core.on_entry(64 << 10, unlogged, now += interval);
+      if (core.wants_end(now)) full += core.end() == limits.bytes ? 1 : 0;
+      if (core.wants_draft()) core.begin(now);
+    }
+    return outside;
+  }
+
+  const draft_limits limits;
+  draft_core core{limits};
+  std::chrono::nanoseconds now = 1h;
+  int full = 0;
+};
+
+} // namespace
+
+TEST_CASE_METHOD(drafting_stream, "draft core: drafts follow each other after 4 MiB") {
+  CHECK(send(64 + 4 * 256, 1 << 20, 0ms) == 64);
+  CHECK(full == 4);
+}
+
+TEST_CASE_METHOD(drafting_stream, "draft core: small or rare writes get none, and end one") {
+  const bool is_small = GENERATE(false, true);
+  const std::uint64_t unlogged = is_small ? 128 << 10 : 1 << 20;
+  const std::chrono::milliseconds interval = is_small ? 0ms : 200ms;
+  CHECK(send(1000, unlogged, interval) == 1000);
+  send(65, 1 << 20, 0ms);
+  REQUIRE(core.is_open());
+  CHECK(send(1000, unlogged, interval) > 900);
+}
+
+TEST_CASE_METHOD(drafting_stream,
+                 "draft core: a pause ends a draft, unless entries are in flight") {
+  send(100, 1 << 20, 0ms);
+  core.on_busy(now += 400ms);
+  CHECK(core.next_due() == now + 500ms);
+  CHECK_FALSE(core.wants_end(now + 499ms));
+  REQUIRE(core.wants_end(now + 500ms));
+  CHECK(core.end() == 36 * (64 << 10));
+  CHECK_FALSE(core.wants_draft());
+}
+
+TEST_CASE_METHOD(drafting_stream, "draft core: a draft lasts eight seconds at most") {
+  send(64, 1 << 20, 0ms);
+  CHECK(send(160, 1 << 20, 50ms) == 0);
+  CHECK_FALSE(core.is_open());
+}
+
+TEST_CASE_METHOD(drafting_stream, "draft core: each draft in vain doubles the threshold") {
+  core.on_outcome(false);
+  core.on_outcome(false);
+  CHECK(send(300, 1 << 20, 0ms) == 256);
+  core.on_outcome(true);
+  core.reset();
+  CHECK(send(300, 1 << 20, 0ms) == 64);
+}
+
+} // namespace troupe::jetstream
