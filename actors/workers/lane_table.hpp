@@ -18,13 +18,13 @@ struct lane_spec {
 
 inline constexpr auto lane_table = std::to_array<lane_spec>({
     {"commit", "a write", 1, 0, 10},
-    {"sync", "a sync beside those of a commit", 15, 1024, 10},
     {"raft-log", "a write for all replicated streams", 1, 16, 10},
     {"raft-read", "a read of the Raft log", 1, 1 << 20, 10},
     {"raft-peers", "a write of the peers' positions", 1, 16, 30},
     {"catalog", "work on the catalog", 1, 4096, 30},
     {"manager", "a step of the JetStream manager", 1, 0, 30},
     {"stream-files", "opening, changing or removing files", 48, 48, 30},
+    {"sync", "a sync beside those of a commit", 15, 1024, 10},
     {"read", "a read", 2, 65536, 10},
     {"open", "the opening of a file for reads", 1, 65536, 30},
     {"close", "the closing of a file", 1, 65536, 30},

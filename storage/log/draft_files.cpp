@@ -128,7 +128,7 @@ result<void> draft_files::sync(std::vector<growth>& grown) {
     else if (!results[i]) return error{errc::io_failed, results[i].error().context};
   }
   std::erase_if(due, [](growth* more) { return !more->is_written || more->of->has_durable_name; });
-  const auto named = due.empty() ? result<void>{} : directory_.sync();
+  auto named = due.empty() ? result<void>{} : directory_.sync();
   if (!named && named.error().code == errc::io_failed) return named;
   for (growth* more : due) {
     more->of->has_durable_name = static_cast<bool>(named);

@@ -99,8 +99,8 @@ std::optional<std::string> entry_splitter::add(const raft::log_entry& entry) {
   uint32_t sum = 0;
   std::string_view text = whole.substr(0, 0); // the effects before the present run of messages
   uint64_t run = 0;
-  const auto end_run = [&](const char* next) {
-    format::put_sized(effects, std::exchange(text, {next, 0}));
+  const auto end_run = [&] {
+    format::put_sized(effects, text);
     format::put_number(effects, std::exchange(run, 0));
   };
   format::effect effect;
@@ -112,11 +112,12 @@ std::optional<std::string> entry_splitter::add(const raft::log_entry& entry) {
       ++run;
       continue;
     }
-    if (run > 0) end_run(begin);
-    text = {text.data(), rest.data()};
+    const bool follows_messages = run > 0;
+    if (follows_messages) end_run();
+    text = {follows_messages ? begin : text.data(), rest.data()};
   }
   if (!frame_) return std::string{};
-  end_run(nullptr);
+  end_run();
   close_frame();
   outline_.last = entry.at;
   std::string thin;

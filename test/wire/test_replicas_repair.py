@@ -173,11 +173,14 @@ class AtTheStart(RepairCase):
         for seq in range(1, 111):
             self.at(damaged).publish("s.a", body(seq).ljust(1_000_000))
         damaged.stop()
-        for path in files(damaged, "streams/*/[23].seg"):
+        _, *middle, last = sorted(files(damaged, "streams/*/*.seg"), key=lambda path: int(path.stem))  # drafts make smaller ones
+        begin, end = (int.from_bytes(path.read_bytes()[40:48], "little") for path in (middle[0], last))
+        self.assertGreaterEqual(end - begin, 110 - 2 * 33)
+        for path in middle:
             path.unlink()
-        with patience(4 * DEADLINE):  # 66 MB are slow under the thread sanitizer
+        with patience(4 * DEADLINE):  # so many MB are slow under the thread sanitizer
             self.cluster.start(damaged)
-        damaged.server.wait_log(f"{REPAIRED}, with 66 messages")
+        damaged.server.wait_log(f"{REPAIRED}, with {end - begin} messages")
         self.lead(damaged).consumer(ack_policy="none")
         reader = self.reader(damaged)
         self.assertEqual([reader.pull(batch=1).next().body.rstrip() for _ in range(110)], [body(seq) for seq in range(1, 111)])
