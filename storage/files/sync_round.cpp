@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <atomic>
+#include <condition_variable>
 #include <exception>
-#include <latch>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 #include "protocol/rollback.hpp"
@@ -16,11 +17,11 @@ namespace {
 struct sync_round {
   explicit sync_round(std::span<file* const> all)
       : files(all), results(all.size(), error{errc::io_failed, "a sync has thrown"}),
-        unfinished(std::ssize(all)) {}
+        unfinished(all.size()) {}
 
   void work() {
     for (size_t i = next++; i < files.size(); i = next++) {
-      const rollback finish([this] { unfinished.count_down(); });
+      const rollback finish([this] { count_down(); });
       try {
         results[i] = sync_without_throwing(*files[i]);
       } catch (const std::exception&) { // NOLINT(bugprone-empty-catch): the result is an error
@@ -28,10 +29,22 @@ struct sync_round {
     }
   }
 
+  void count_down() {
+    const std::lock_guard lock{mutex};
+    if (--unfinished == 0) has_ended.notify_one();
+  }
+
+  void wait() {
+    std::unique_lock lock{mutex};
+    has_ended.wait(lock, [this] { return unfinished == 0; });
+  }
+
   const std::span<file* const> files;
   std::vector<result<void>> results;
   std::atomic<size_t> next{0};
-  std::latch unfinished;
+  std::mutex mutex; // of what follows; the thread sanitizer does not see the wait of a std::latch
+  std::condition_variable has_ended;
+  size_t unfinished;
 };
 
 } // namespace
@@ -47,7 +60,7 @@ std::vector<result<void>> sync_side_by_side(std::span<file* const> all, const sy
   } catch (const std::exception&) { // NOLINT(bugprone-empty-catch): fewer threads do the work
   }
   round->work();
-  round->unfinished.wait();
+  round->wait();
   return std::move(round->results);
 }
 
