@@ -54,9 +54,9 @@ class OneServer(LaneCase, StreamCase):
         a.create("T")
 
         def sync_two_files() -> None:
-            for name in "s.a", "T":
-                a.c.send(pub(name, "x" * 70_000, f"{a.inbox}.large"))
-            for _ in range(2):
+            """The messages that arrive during one commit share the next, and are too large for the journal."""
+            a.c.send(b"".join(pub(name, "x" * 70_000, f"{a.inbox}.large") for name in ["s.a", "T"] * 8))
+            for _ in range(16):
                 self.assertIn(b'"seq"', a.c.read_op())
 
         def sync_until(field: str) -> None:
