@@ -3,7 +3,7 @@
 // Synchronous publishers otherwise split into two halves that take turns, and each waits for two
 // syncs. The wait ends when as many new publishes have come as were answered, or after half a
 // sync. It has failed if less than half of them came, or if the batch before it is not committed in
-// time, as on a long route. When waits keep failing, nothing waits for a second.
+// time, as on a long route. When waits keep failing, the core pauses them for a second.
 //
 // Pure; times are those of the steady clock.
 #pragma once

@@ -48,7 +48,7 @@ public:
   /// Keeps the draft until this part is retired.
   void name(uint64_t salt, uint64_t part);
   /// Adds the entries of the writes to their drafts. `part` is the newest. A lack of space is no
-  /// error, and any other is final. `is_sealed`: the frame will be encrypted.
+  /// error, and an I/O error is final. `is_sealed`: the frame will be encrypted.
   result<written> write(std::span<const log_write> writes, uint64_t part, bool is_sealed);
   /// Closes all drafts, since the entries that they have taken may not reach the log.
   void close_all() { open_.clear(); }

@@ -1,8 +1,8 @@
 // Reads the node's log at a start, and tells a torn write from damage. It changes no file.
 //
 // Cost: reads and sums each part, one at a time, and the drafted messages behind the checkpoints.
-// Safe on any bytes. Errors are those of the disk,
-// a newer format, and a key that does not fit; damage is a finding.
+// Safe on any bytes. Errors are those of the disk, a newer format, and a key that does not fit;
+// damage is a finding.
 #pragma once
 
 #include <cstdint>

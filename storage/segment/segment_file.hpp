@@ -90,7 +90,7 @@ struct message_bytes {
 /// Overwrites a message with zeros, durably, and removes the lists that name its subject. Does
 /// nothing if the message is not there. A crash in the middle leaves its size and sequence intact.
 /// A file with a second name is replaced by a copy, since the log may need its bytes. A segment
-/// that `takes_records` has to keep its file, so its writer ends a draft before the erasure.
+/// that `takes_records` has to keep its file, so its writer ends a linked segment first.
 result<void> erase(const stream_files& files, const message_bytes& message, bool takes_records);
 
 } // namespace troupe::storage

@@ -135,7 +135,6 @@ void stream_writer::open_frame(size_t room) {
   const size_t needed =
       std::max(format::frame_bytes + room, is_drafting() ? format::max_frame_bytes : 0);
   if (pieces_.empty() || pieces_.back().data->capacity - pieces_.back().data->used < needed)
-
     add_block(is_drafting() ? std::max(needed, max_block_bytes) : needed);
   block& in = *pieces_.back().data;
   frame_open_ = true;

@@ -101,7 +101,7 @@ private:
   std::string text_;
   std::vector<head> heads_;
   std::vector<buffer_ref> blocks_;
-  std::size_t bytes_ = 0, used_ = 0; // the second of the last block
+  std::size_t bytes_ = 0, used_ = 0; // `used_` counts only the last block
 };
 
 } // namespace troupe::jetstream

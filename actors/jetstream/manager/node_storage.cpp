@@ -45,7 +45,8 @@ storage::file_closer closer_for_reactors(const std::weak_ptr<node_storage>& weak
   };
 }
 
-/// The disk may outlive the storage, but only the commit thread syncs many files at once.
+/// The disk may outlive the storage. The commit thread and the log's thread are the only users of
+/// the sync helper, and both stop before its lane.
 void tune_disk(storage::posix_file_system& disk, node_storage& node) {
   disk.allow_cached_opens(node.directory->path());
   disk.set_sync_helper(
