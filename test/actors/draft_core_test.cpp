@@ -17,7 +17,10 @@ struct drafting_stream {
     for (; count > 0; --count) {
       outside += core.is_open() ? 0 : 1;
       core.on_entry(64 << 10, unlogged, now += interval);
-      if (core.wants_end(now)) full += core.end() == limits.bytes ? 1 : 0;
+      if (core.wants_end(now)) {
+        ++ended;
+        full += core.end() == limits.bytes ? 1 : 0;
+      }
       if (core.wants_draft()) core.begin(now);
     }
     return outside;
@@ -26,7 +29,7 @@ struct drafting_stream {
   const draft_limits limits;
   draft_core core{limits};
   std::chrono::nanoseconds now = 1h;
-  int full = 0;
+  int ended = 0, full = 0;
 };
 
 } // namespace
@@ -57,10 +60,14 @@ TEST_CASE_METHOD(drafting_stream,
   CHECK_FALSE(core.wants_draft());
 }
 
-TEST_CASE_METHOD(drafting_stream, "draft core: a draft lasts eight seconds at most") {
+TEST_CASE_METHOD(drafting_stream, "draft core: after eight seconds the next draft follows") {
   send(64, 1 << 20, 0ms);
-  CHECK(send(160, 1 << 20, 50ms) == 0);
-  CHECK_FALSE(core.is_open());
+  CHECK(send(159, 1 << 20, 50ms) == 0);
+  CHECK(ended == 0);
+  CHECK(send(1, 1 << 20, 50ms) == 0);
+  CHECK(ended == 1);
+  CHECK(send(3 * 160, 1 << 20, 50ms) == 0);
+  CHECK((ended == 4 && full == 0));
 }
 
 TEST_CASE_METHOD(drafting_stream, "draft core: each draft in vain doubles the threshold") {

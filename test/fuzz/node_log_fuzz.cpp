@@ -1,6 +1,7 @@
 // The node's log. With an even first byte the rest changes bytes of a log's files: the start then
 // finds all entries, or all groups are in doubt. With an odd one the rest is records with right
 // sums. Either way each entry that a start lists can be read, and the next start finds the same.
+// Bit 1 of the first byte encrypts the files, and bit 2 puts the entries' messages into a draft.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -10,6 +11,8 @@
 #include "storage/bytes.hpp"
 #include "storage/files/memory_file_system.hpp"
 #include "storage/log/node_log.hpp"
+#include "storage/replica/entry_format.hpp"
+#include "storage/segment/draft.hpp"
 
 namespace {
 
@@ -25,7 +28,7 @@ struct log_case {
   static constexpr raft::group_id group{5};
   static constexpr uint64_t count = 6;
   memory_file_system files;
-  log_options options{"log", "quarantine", {}, false, 2048, 8};
+  log_options options{"log", "quarantine", {}, false, 2048, 8, 1};
 
   std::unique_ptr<node_log> open() {
     auto log = node_log::open(files, options);
@@ -34,17 +37,26 @@ struct log_case {
     return std::move(*log);
   }
 
-  void write_entries() {
+  void write_entries(bool is_drafted) {
     const auto log = open();
+    data_key_ptr key;
+    if (!options.keys.key.empty()) key = std::make_shared<data_key>("secret", cipher_kind::aes);
+    const drafted_entries all{raft::log_index{1}, raft::log_index{count},
+                              std::make_shared<draft>(9, stream_seq{1}, key)};
     for (uint64_t i = 1; i <= count; ++i) {
+      const std::string payload(i * 100, 'x');
+      std::string body;
+      format::put_message(body, {stream_seq{i}, 7, "a", "", payload});
       log_write write{.group = group, .newest_members = raft::membership{{raft::node_id{1}}, {}}};
       write.term_before = raft::term_number{i - 1};
       write.entries = {{{raft::log_index{i}, raft::term_number{i}},
                         raft::entry_kind::command,
-                        std::make_shared<const std::string>(i * 100, 'x')}};
+                        std::make_shared<const std::string>(std::move(body))}};
+      if (is_drafted) write.drafts = {all};
       require(log->commit({&write, 1}));
     }
     require(log->confirm());
+    require(static_cast<bool>(files.open("log/9.draft")) == is_drafted);
   }
 
   void change_bytes(format::byte_reader in) {
@@ -102,7 +114,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if ((data[0] & 2) != 0) one.options.keys.key = "key";
   const bool has_entries = data[0] % 2 == 0;
   if (has_entries) {
-    one.write_entries();
+    one.write_entries((data[0] & 4) != 0);
     one.change_bytes(in);
   } else {
     one.write_records(in);

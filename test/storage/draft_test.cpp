@@ -2,14 +2,17 @@
 #include "storage/segment/draft.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <memory>
 #include <random>
 #include <string>
 #include <vector>
 
 #include "protocol/rollback.hpp"
+#include "storage/files/posix_file_system.hpp"
 #include "storage/log/thin_entry.hpp"
 #include "test/catch.hpp"
+#include "test/data_path.hpp"
 #include "test/effort.hpp"
 #include "test/storage/log_driver.hpp"
 #include "test/storage/replica_fixture.hpp"
@@ -290,6 +293,59 @@ TEST_CASE("drafts: without space the entries wait, and then go whole into the lo
     node.files.crash();
     REQUIRE(node.restart(script) == "");
   }
+}
+
+TEST_CASE("drafts: an erasure without room for its copy ends once the log has retired them",
+          "[log]") {
+  const drafted_script script{3};
+  drafting_follower node{1, false};
+  REQUIRE((node.try_open() && node.replica.open() && node.follow(script, 1, 2)
+           && node.draft_entries(script, 3, 10) && node.log_entries(script, 11, 11)));
+  node.apply(script, 11, 11);
+  node.files.space = node.files.used() + (100 << 10);
+  REQUIRE(is_no_space(node.replica.write()));
+  CHECK(std::ranges::none_of(node.files.paths(),
+                             [](const std::string& path) { return path.ends_with(".new"); }));
+  REQUIRE(node.checkpoint(log_driver::group, true));
+  node.pass(std::chrono::seconds{31});
+  node.files.space = node.files.used() + (100 << 10);
+  REQUIRE(node.replica.open());
+  CHECK(node.replica.content().messages == script.contents[11].messages);
+  CHECK_FALSE(node.files.contains(script.tag_of(script.erased)));
+}
+
+TEST_CASE("drafts: a start that cuts an adopted segment leaves the log its messages", "[log]") {
+  const drafted_script script{3};
+  drafting_follower node{1, false};
+  REQUIRE((node.try_open() && node.replica.open() && node.draft_entries(script, 1, 6)));
+  REQUIRE(node.files.links == 1);
+  const std::string segment = node.paths_in("s/stream").front();
+  REQUIRE(segment.ends_with(".seg"));
+  const size_t last_byte = node.bytes_of(segment).find_last_not_of('\0');
+  REQUIRE(node.files.flip(segment, 8 * last_byte)); // in the frame that the adoption has added
+  node.files.kill();
+  REQUIRE(node.replica.open());
+  REQUIRE(node.bytes_of(segment).size() == format::header_bytes);
+  node.files.crash();
+  CHECK(node.restart(script) == "");
+}
+
+// golden/encrypted-draft is never written again: a failure here is a broken promise.
+TEST_CASE("drafts: a stored log with an encrypted one opens", "[log]") {
+  const auto folder = troupe::test::data_path("test/storage/golden/encrypted-draft");
+  drafting_follower node{1, true};
+  posix_file_system tree{file_access::read_only};
+  for (const auto& entry : std::filesystem::directory_iterator(folder / "log"))
+    node.put("s/log/" + entry.path().filename().string(), *read_file(tree, entry.path().string()));
+  node.open_sound();
+  const auto entries = node.log->read(log_driver::group, raft::log_index{1}, SIZE_MAX);
+  REQUIRE(entries);
+  std::string bodies;
+  for (const raft::log_entry& entry : *entries)
+    bodies += body_of(entry);
+  CHECK(bodies == *read_file(tree, (folder / "entries").string()));
+  CHECK(node.count_drafts() == 1); // a start removes one that no thin entry names
+  CHECK_FALSE(node.files.contains("message "));
 }
 
 TEST_CASE("drafts: a start removes one that no part names", "[log]") {

@@ -39,7 +39,7 @@ bool draft_core::wants_end(nanos now) const {
 }
 
 std::uint64_t draft_core::end() {
-  if (bytes_ < limits_.bytes) reset();
+  if (bytes_ < limits_.min_bytes()) reset();
   continues_ = std::exchange(is_open_, false);
   return bytes_;
 }

@@ -53,7 +53,7 @@ private:
   nanos counted_at_{}, busy_at_{}, begun_at_{};
   unsigned failures_ = 0;
   bool is_open_ = false;
-  bool continues_ = false; // the last draft was full, and no entry has come since
+  bool continues_ = false; // the last draft was worth adopting, and no entry has come since
 };
 
 } // namespace troupe::jetstream
