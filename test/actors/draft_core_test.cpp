@@ -2,7 +2,9 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 
+#include "storage/replica/entry_format.hpp"
 #include "test/catch.hpp"
 
 namespace troupe::jetstream {
@@ -16,7 +18,7 @@ struct drafting_stream {
     int outside = 0;
     for (; count > 0; --count) {
       outside += core.is_open() ? 0 : 1;
-      core.on_entry(64 << 10, unlogged, now += interval);
+      core.on_entry({64 << 10, message_bytes}, unlogged, now += interval);
       if (core.wants_end(now)) {
         ++ended;
         full += core.end() == limits.bytes ? 1 : 0;
@@ -29,6 +31,7 @@ struct drafting_stream {
   const draft_limits limits;
   draft_core core{limits};
   std::chrono::nanoseconds now = 1h;
+  std::uint64_t message_bytes = 2048;
   int ended = 0, full = 0;
 };
 
@@ -47,6 +50,27 @@ TEST_CASE_METHOD(drafting_stream, "draft core: small or rare writes get none, an
   send(65, 1 << 20, 0ms);
   REQUIRE(core.is_open());
   CHECK(send(1000, unlogged, interval) > 900);
+}
+
+TEST_CASE_METHOD(drafting_stream, "draft core: small messages get none, and end one") {
+  message_bytes = 2047;
+  CHECK(send(1000, 1 << 20, 0ms) == 1000);
+  message_bytes = 2048;
+  send(65, 1 << 20, 0ms);
+  REQUIRE(core.is_open());
+  message_bytes = 2047;
+  CHECK(send(1000, 1 << 20, 0ms) == 1000 - 64);
+}
+
+TEST_CASE("draft core: the first effects of an entry give the size of its messages") {
+  std::string entry;
+  storage::format::put_consumers(entry, std::string(5000, 'c'));
+  for (const std::size_t size : {10U, 700U, 10U, 10U, 10U, 10U, 10U, 900U})
+    storage::format::put_message(entry, {stream_seq{1}, 7, "a", "", std::string(size, 'x')});
+  CHECK(size_of_entry(entry).bytes == entry.size());
+  CHECK(size_of_entry(entry).message == 700);
+  CHECK(size_of_entry(entry.substr(0, 5100)).message == 10);
+  CHECK(size_of_entry("").message == 0);
 }
 
 TEST_CASE_METHOD(drafting_stream,

@@ -45,8 +45,8 @@ storage::file_closer closer_for_reactors(const std::weak_ptr<node_storage>& weak
   };
 }
 
-/// The disk may outlive the storage. The commit thread and the log's thread are the only users of
-/// the sync helper, and both stop before its lane.
+/// The disk may outlive the storage, and the sync helper refers to the storage's lane. So write
+/// jobs may run only while the storage exists.
 void tune_disk(storage::posix_file_system& disk, node_storage& node) {
   disk.allow_cached_opens(node.directory->path());
   disk.set_sync_helper(

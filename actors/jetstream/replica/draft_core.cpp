@@ -3,9 +3,23 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/replica/entry_format.hpp"
+
 namespace troupe::jetstream {
 
-void draft_core::on_entry(std::uint64_t bytes, std::uint64_t unlogged, nanos now) {
+entry_size size_of_entry(std::string_view entry) {
+  constexpr int sampled_effects = 8;
+  entry_size size{entry.size()};
+  storage::format::effect effect;
+  for (int i = 0; i < sampled_effects && !entry.empty(); ++i) {
+    if (!storage::format::take_effect(entry, effect)) break;
+    if (effect.kind == storage::format::effect_kind::message)
+      size.message = std::max<std::uint64_t>(size.message, effect.message.body.size());
+  }
+  return size;
+}
+
+void draft_core::on_entry(entry_size size, std::uint64_t unlogged, nanos now) {
   using std::chrono::milliseconds;
   constexpr milliseconds lifetime{4000}; // of the usual threshold's credit
   const milliseconds passed = std::chrono::floor<milliseconds>(now - counted_at_);
@@ -14,7 +28,8 @@ void draft_core::on_entry(std::uint64_t bytes, std::uint64_t unlogged, nanos now
                        * static_cast<std::uint64_t>(std::min(passed, lifetime).count())
                        / static_cast<std::uint64_t>(lifetime.count());
   if (passed >= lifetime) used = credit_;
-  const bool is_large = unlogged > limits_.large_write;
+  const std::uint64_t bytes = size.bytes;
+  const bool is_large = unlogged > limits_.large_write && size.message >= limits_.large_message;
   credit_ -= std::min(credit_, used + (is_large ? 0 : bytes));
   if (is_large) credit_ = std::min(credit_ + bytes, is_open_ ? limits_.min_bytes() : threshold());
   bytes_ += bytes;

@@ -1,8 +1,8 @@
 // Decides between which entries of a replica a draft begins and ends.
 //
-// Large writes earn *credit*; small ones and time use it up. A draft begins once the credit reaches
-// a threshold, and the next one follows while any is left. A draft that is not adopted has made a
-// segment short for nothing, and doubles the threshold.
+// Large writes of large messages earn *credit*; other writes and time use it up. A draft begins
+// once the credit reaches a threshold, and the next one follows while any is left. A draft that is
+// not adopted has made a segment short for nothing, and doubles the threshold.
 //
 // Pure; times are those of the steady clock.
 #pragma once
@@ -10,10 +10,19 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string_view>
 
 #include "actors/jetstream/space/draft_limits.hpp"
 
 namespace troupe::jetstream {
+
+struct entry_size {
+  std::uint64_t bytes = 0;
+  std::uint64_t message = 0; // the largest body among its first effects
+};
+
+/// Takes a constant time. Safe on any bytes.
+entry_size size_of_entry(std::string_view entry);
 
 class draft_core {
 public:
@@ -22,7 +31,7 @@ public:
   explicit draft_core(const draft_limits& limits) : limits_(limits) {}
 
   /// Counts an entry. `unlogged`: the bytes that wait for the log, with this entry's.
-  void on_entry(std::uint64_t bytes, std::uint64_t unlogged, nanos now);
+  void on_entry(entry_size size, std::uint64_t unlogged, nanos now);
   /// Notes that entries are in flight.
   void on_busy(nanos now) { busy_at_ = now; }
   void on_outcome(bool is_adopted);

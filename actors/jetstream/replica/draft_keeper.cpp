@@ -57,9 +57,9 @@ void draft_keeper::end_plan() {
   plans_.back().bytes = core_.end();
 }
 
-void draft_keeper::on_entry(raft::log_index index, std::uint64_t bytes, nanos now) {
+void draft_keeper::on_entry(raft::log_index index, entry_size size, nanos now) {
   counted_ = index;
-  core_.on_entry(bytes, p_.member.unlogged_bytes(), now);
+  core_.on_entry(size, p_.member.unlogged_bytes(), now);
   if (core_.wants_end(now)) end_plan();
   if (!core_.wants_draft() || !may_begin()) return;
   core_.begin(now);
@@ -71,8 +71,8 @@ void draft_keeper::on_entry(raft::log_index index, std::uint64_t bytes, nanos no
   drafting_.set(1);
 }
 
-void draft_keeper::on_proposed(raft::log_index index, std::uint64_t bytes, nanos now) {
-  on_entry(index, bytes, now);
+void draft_keeper::on_proposed(raft::log_index index, entry_size size, nanos now) {
+  on_entry(index, size, now);
   advance(now);
 }
 
@@ -90,7 +90,8 @@ void draft_keeper::on_write(storage::log_write& write) {
   written_ = write.entries.back().at.index;
   for (const raft::log_entry& entry : write.entries)
     if (entry.at.index > counted_)
-      on_entry(entry.at.index, entry.body ? entry.body->size() : 0, p_.turns.home().now());
+      on_entry(entry.at.index, entry.body ? size_of_entry(*entry.body) : entry_size{},
+               p_.turns.home().now());
   for (const plan& one : plans_)
     if (one.entries.first <= written_ && one.entries.last >= first)
       write.drafts.push_back(one.entries);

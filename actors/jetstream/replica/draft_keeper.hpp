@@ -39,7 +39,7 @@ public:
   /// Gives all drafts up while the files must not lag.
   void set_urgent(bool is_urgent);
   /// Counts an entry that the leader has proposed.
-  void on_proposed(raft::log_index index, std::uint64_t bytes, nanos now);
+  void on_proposed(raft::log_index index, entry_size size, nanos now);
   /// Begins and ends the store's drafts. Call it between any two entries, and in each turn.
   void advance(nanos now) {
     if (!plans_.empty()) follow_plans(now);
@@ -58,7 +58,7 @@ private:
   };
 
   void on_write(storage::log_write& write);
-  void on_entry(raft::log_index index, std::uint64_t bytes, nanos now);
+  void on_entry(raft::log_index index, entry_size size, nanos now);
   bool may_begin() const;
   void end_plan();
   void follow_plans(nanos now);

@@ -125,9 +125,9 @@ std::uint64_t replica_follower::take_synced_unit() {
   return number;
 }
 
-void replica_follower::on_proposed(raft::log_index index, std::size_t bytes) {
-  on_entry(bytes);
-  drafts_.on_proposed(index, bytes, p_.turns.home().now());
+void replica_follower::on_proposed(raft::log_index index, entry_size size) {
+  on_entry(size.bytes);
+  drafts_.on_proposed(index, size, p_.turns.home().now());
 }
 
 void replica_follower::on_entry(std::size_t bytes) {

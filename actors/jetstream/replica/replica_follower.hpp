@@ -54,7 +54,7 @@ public:
   /// The node has no room for a transfer.
   void set_blocked(bool is_blocked) { is_blocked_ = is_blocked; }
   /// Counts an entry that the leader has taken from the files, and proposed.
-  void on_proposed(raft::log_index index, std::size_t bytes);
+  void on_proposed(raft::log_index index, entry_size size);
   /// Lets drafts begin and end, at the end of an entry.
   void advance_drafts();
 

@@ -197,11 +197,11 @@ void replica_leader::seal() {
     const raft::log_position at{member.last().index + 1, term_};
     const std::size_t messages = g_.files.staged_messages();
     std::string body = g_.files.take_entry(at);
-    const std::size_t bytes = body.size();
-    count_traffic(messages, bytes);
+    const entry_size size = size_of_entry(body);
+    count_traffic(messages, size.bytes);
     const raft::log_position proposed = member.propose_applied(std::move(body), messages);
     invariant(proposed == at);
-    g_.follower.on_proposed(at.index, bytes);
+    g_.follower.on_proposed(at.index, size);
   } else {
     if (log_.needs_round() && rules_in_force.confirms_answers) end.round = member.begin_round();
     if (g_.files.has_consumer_changes()) log_.touch_log(now);

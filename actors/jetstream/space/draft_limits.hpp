@@ -11,6 +11,8 @@ struct draft_limits {
   std::uint64_t bytes = 16 << 20;
   /// A write of the log is large above this size. Smaller ones need fewer trips without a draft.
   std::uint64_t large_write = 128 << 10;
+  /// Smaller messages are bound by the CPU, and a draft encodes each one a second time.
+  std::uint64_t large_message = 2 << 10;
   /// A draft ends when the group has had no entry in flight for so long.
   std::chrono::nanoseconds pause = std::chrono::milliseconds{500};
   std::chrono::nanoseconds max_age = std::chrono::seconds{8};

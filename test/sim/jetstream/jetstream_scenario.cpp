@@ -252,6 +252,7 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   if (std::countr_zero(sizes.recent_bytes) % 2 == 0) { // half of the seeds
     sizes.drafts.bytes = sizes.segment_bytes / 2 / (sizes.journal_bytes / 4096);
     sizes.drafts.large_write = sizes.log_part_bytes > 4096 ? 0 : 100;
+    sizes.drafts.large_message = 0;
   }
   sizes.spare_step_bytes = 4096;
   if (shape.regions > 1 && world.below(4) != 0) world.distance = 100ms;
