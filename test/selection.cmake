@@ -49,7 +49,7 @@ troupe_list(TROUPE_CI_address wire
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
   attacks store_files reload_links levels
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
-  mqtt_store stop failures supervision lanes lanes_streams tokens own_consumers role_inboxes audit monitor_tickets)
+  mqtt_store stop failures supervision lanes lanes_streams tokens own_consumers role_inboxes audit monitor_tickets drafts)
 
 # CI under the thread sanitizer: links, replicas, backups, MQTT takeovers, lanes.
 troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers tokens_oidc
@@ -64,6 +64,8 @@ troupe_list(TROUPE_CI_thread wire many_reactors)
 
 # These need a free core. A relay ends after 25 ms without a message; the clients of a storm give up after 1 s.
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)
+# A draft needs more than 2 MiB/s to fill up, and ends when a voter seems to be down.
+troupe_list(TROUPE_SERIAL wire drafts)
 # `nsc pull` waits only 1 s for its answers.
 troupe_list(TROUPE_SERIAL wire nsc nsc_manual)
 # One call that is a second late fails `full_service_within`.

@@ -1,6 +1,7 @@
 """Replicas write a flow of large messages only once: the log writes a draft, and the stream adopts it as a segment."""
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -12,10 +13,10 @@ from collections.abc import Callable, Iterable
 from harness.client import pub
 from harness.jetstream_cluster import Node
 from harness.replica_case import ON, Caller, ReplicaCase
-from harness.server import is_troupe, server_binary, wait_until
+from harness.server import DEADLINE, is_troupe, patience, server_binary, wait_until
 from harness.stored import store_tool
 
-WINDOW = 50
+WINDOW, BURST = 50, 10
 MAX_MESSAGES = 6000  # of a test
 FULL_DRAFT = 16 << 20
 SEGMENT_HEADER, FRAME_HEAD, CONTINUED = 128, 48, 1
@@ -88,18 +89,19 @@ class Flow:
         self.in_flight -= 1
 
     def send(self, count: int) -> None:
-        for _ in range(count):
-            if self.in_flight == WINDOW:
+        """Sends bursts. Single messages from a slow client would make small writes, which get no draft."""
+        for numbers in itertools.batched(range(self.sent + 1, self.sent + count + 1), BURST, strict=False):
+            while self.in_flight + len(numbers) > WINDOW:
                 self._take_ack()
-            self.sent += 1
-            self.in_flight += 1
-            self.caller.c.send(pub("s.a", body(self.sent), f"{self.caller.inbox}.flow.{self.sent}"))
+            self.sent = numbers[-1]
+            self.in_flight += len(numbers)
+            self.caller.c.send(b"".join(pub("s.a", body(number), f"{self.caller.inbox}.flow.{number}") for number in numbers))
 
     def until(self, condition: Callable[[], object], what: str) -> None:
         """Leaves messages in flight."""
         while not condition():
             assert self.sent < MAX_MESSAGES, f"{self.sent} messages have not led to {what}"
-            self.send(10)
+            self.send(BURST)
 
     def settle(self) -> None:
         while self.in_flight:
@@ -110,6 +112,7 @@ class Flow:
 class Drafts(ReplicaCase):
     def begin(self, config: str = ON) -> tuple[Node, Flow]:
         """The leader of S, and a publisher at its node."""
+        self.enterContext(patience(4 * DEADLINE))  # each node writes hundreds of MB
         self.nodes = self.form(config)
         for node in self.nodes:
             wait_until(lambda n=node: n.server.json("/statusz")["jetstream"]["releases"]["level"] >= 3, "level 3")

@@ -168,6 +168,7 @@ class AtTheStart(RepairCase):
             self.assertEqual(self.lead(node).bodies(), {**self.expected[1], 21: body(21)})
 
     def test_missing_segments_of_a_large_stream(self) -> None:
+        self.enterContext(patience(4 * DEADLINE))  # so many MB are slow under the thread sanitizer
         self.nodes = self.form()
         damaged = self.stream()
         for seq in range(1, 111):
@@ -178,8 +179,7 @@ class AtTheStart(RepairCase):
         self.assertGreaterEqual(end - begin, 110 - 2 * 33)
         for path in middle:
             path.unlink()
-        with patience(4 * DEADLINE):  # so many MB are slow under the thread sanitizer
-            self.cluster.start(damaged)
+        self.cluster.start(damaged)
         damaged.server.wait_log(f"{REPAIRED}, with {end - begin} messages")
         self.lead(damaged).consumer(ack_policy="none")
         reader = self.reader(damaged)
