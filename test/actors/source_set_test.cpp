@@ -408,6 +408,26 @@ TEST_CASE("source: after an edit it confirms no job of a new subject that it has
   CHECK(b.deletions() == 0);
 }
 
+TEST_CASE("source: notices a rewind among the jobs that it had not confirmed at an edit",
+          "[jetstream]") {
+  copy_bench b(false);
+  b.is_durable = true;
+  b.edit([](auto& all) { all[0].filter_subject = "a"; });
+  b.next_request();
+  b.accept("one");
+  b.deliver(1, 11 * second_ns), b.deliver(3, 13 * second_ns);
+  b.edit([](auto& all) { all[0].filter_subject = "*"; });
+  b.next_request();
+  b.accept("one");
+  b.restart();
+  CHECK(has(b.next_request(), "Troupe-Position: 3 3 13000000000"));
+  b.accept_with_report(0, "3 3000000000 4000000000"); // its clock has gone back too
+  for (const int seq : {1, 2, 3})
+    b.deliver(seq, seq * second_ns);
+  CHECK(b.copied() == std::vector{1, 3, 1, 2, 3});
+  CHECK(b.info().new_histories == 1);
+}
+
 TEST_CASE("source: one that replaces two repeats the copies of neither", "[jetstream]") {
   copy_bench b(false);
   b.edit([](auto& all) {

@@ -233,7 +233,8 @@ void source_core::ask(std::int64_t now) {
   deadline_ = later_by(now, answer_patience);
   header_builder headers;
   headers.add(stream_identity_header, state().identity);
-  if (state().at.sequence > 0) headers.add(history_position_header, to_text(state().at));
+  if (const history_position at = progress_.position_to_check(); at.sequence > 0)
+    headers.add(history_position_header, to_text(at));
   if (config_.consumer) {
     inbox_ = host_.new_reply_subject(config_.name, config_.consumer->name);
     deliver_subject_ = config_.consumer->deliver_subject;
@@ -367,7 +368,7 @@ bool source_core::follow_history(std::int64_t now) {
     stop_mirror(now);
     return false;
   }
-  const std::uint64_t before = state().at.sequence;
+  const std::uint64_t before = progress_.position_to_check().sequence;
   const bool goes_on = progress_.rewind() && received_ == 0;
   report_new_history("its sequences have gone back; the source had come to sequence "
                      + std::to_string(before) + ", and goes on behind "

@@ -4,9 +4,18 @@
 
 namespace troupe::jetstream {
 
+/// An edit may have moved the position back. The source then leaves out messages up to the anchor.
+history_position source_progress::position_to_check() const {
+  const history_anchor& anchor = state.at.anchor;
+  if (state.edit == source_edit::none || anchor.sequence > replaced_.end_for(state.key))
+    return state.at;
+  return {std::max(state.at.sequence, anchor.sequence), anchor};
+}
+
 void source_progress::on_consumer(std::uint64_t starts_after, bool is_durable) {
-  check = history_check(state.at, starts_after);
-  checked_ = state.at.sequence;
+  const history_position at = position_to_check();
+  check = history_check(at, starts_after);
+  checked_ = at.sequence;
   starts_after_ = starts_after;
   is_durable_ = is_durable;
   if (state.edit == source_edit::none) return;

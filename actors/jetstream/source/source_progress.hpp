@@ -22,6 +22,8 @@ public:
   source_progress(source_state state, const replaced_sources& replaced)
       : state(std::move(state)), replaced_(replaced) {}
 
+  /// Returns the position by which the next consumer checks the origin's history.
+  history_position position_to_check() const;
   /// Begins the check of a consumer that starts behind this sequence. A durable one has kept its
   /// place, and its origin removes what the source confirms.
   void on_consumer(std::uint64_t starts_after, bool is_durable);
