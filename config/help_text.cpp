@@ -12,7 +12,11 @@ std::string version_text() {
 namespace {
 
 constexpr std::string_view server_help = R"(
-`troupe help <command>` shows the options of a command, with examples.
+For example:
+    troupe status
+    troupe store import /var/lib/nats /var/lib/troupe
+
+`troupe help <command>` shows the options of a command, with more examples.
 Without a command, troupe runs a server. It takes the options of nats-server:
 
 Usage: nats-server [options]
