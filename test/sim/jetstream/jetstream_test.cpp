@@ -125,7 +125,8 @@ std::string first_violation(const jetstream_shape& shape, uint64_t seeds = 50) {
   return {};
 }
 
-std::string violation_without(bool jetstream::replica_rules::* rule, const jetstream_shape& shape) {
+[[maybe_unused]] std::string violation_without(bool jetstream::replica_rules::* rule,
+                                               const jetstream_shape& shape) {
   jetstream::rules_in_force.*rule = false;
   std::string found = first_violation(shape, 1000);
   jetstream::rules_in_force = {};
@@ -335,14 +336,14 @@ TEST_CASE("simulated JetStream: a power cut with pauses and partitions as in Jep
   search_jepsen_seeds({rare_path::power_cut, rare_path::pause, rare_path::partition});
 }
 
+// A rule can take hundreds of seeds, which is too long under sanitizers.
+#if TROUPE_SIM_SEEDS >= 100
 TEST_CASE("simulated JetStream: a seed fails without any one rule of the replicas",
           "[jetstream][thorough]") {
   using rules = jetstream::replica_rules;
   SECTION("holds_output") { CHECK(violation_without(&rules::holds_output, three_replicas) != ""); }
   SECTION("confirms_answers") {
-    // It takes a hundred seeds, which is too long under sanitizers.
-    if (TROUPE_SIM_SEEDS >= 100)
-      CHECK(violation_without(&rules::confirms_answers, three_replicas) != "");
+    CHECK(violation_without(&rules::confirms_answers, three_replicas) != "");
   }
   SECTION("holds_units") { CHECK(violation_without(&rules::holds_units, three_replicas) != ""); }
   SECTION("syncs_before_checkpoint") {
@@ -366,6 +367,7 @@ TEST_CASE("simulated JetStream: a seed fails if the log names a draft before its
   storage::draft_rules_in_force = {};
   CHECK(found != "");
 }
+#endif
 
 TEST_CASE("simulated JetStream: a seed repeats each answer at the same time",
           "[jetstream][thorough]") {

@@ -47,9 +47,10 @@ public:
     insist(at_edge_, "STREAM.CREATE.O",
            R"({"name":"O","subjects":["o.>"],"retention":")" + retention_ + "\"}");
     insist(at_hub_, "STREAM.CREATE.ALL", config_of_copy());
+    // The image needs that consumer, which the origin counts before it is on the disk.
     if (retention_ != "limits")
-      await("the source's consumer",
-            [this] { return info(at_edge_, "O").at("/state/consumer_count").number() > 0; });
+      await("a heartbeat of the source's consumer",
+            [this] { return info(at_hub_, "ALL").at("/sources/0/active").signed_number() >= 0; });
     image_ = copy_store(world_, edge_);
     for (size_t steps = 10 + world_.below(30); steps > 0 && world_.fault.empty(); --steps) {
       step();
