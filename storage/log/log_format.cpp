@@ -21,7 +21,6 @@ constexpr std::string_view key_magic{"TRPkey\r\n", 8}, frame_magic{"\xf7TRL", 4}
 constexpr uint16_t first_format = 1, drafts_format = 2;
 /// The last byte of a frame and of its head, so that a write that broke off shows.
 constexpr char end_mark = '\xff';
-constexpr size_t least_shared_bytes = 2048;
 constexpr uint8_t doubt_flag = 1, receiving_flag = 2, stand_in_flag = 4, lazy_flag = 8;
 
 /// Two sums in one, so that a body need not follow its head in memory.
@@ -130,8 +129,6 @@ uint32_t count_zero_sectors(std::span<const iovec> pieces) {
   }
   return count;
 }
-
-iovec piece_of(std::string_view bytes) { return {const_cast<char*>(bytes.data()), bytes.size()}; }
 
 uint64_t padded_with_mark(uint64_t bytes) { return (bytes / sector_bytes + 1) * sector_bytes; }
 
@@ -314,9 +311,9 @@ void frame_builder::add(record one) {
   put(head + 42, uint16_t{one.is_encrypted});
 
   const size_t at = bytes_.size();
-  const bool is_shared = !one.is_encrypted && body.size() >= least_shared_bytes;
+  const bool is_shared = !one.is_encrypted && body.size() >= min_spliced_bytes;
   bytes_.append(head, sizeof head);
-  if (is_shared) shared_.push_back({bytes_.size(), one.body});
+  if (is_shared) shared_.push_back({bytes_.size(), body, one.body});
   else bytes_.append(body);
   if (one.is_encrypted) key_->encrypt_from(bytes_, at + sizeof head, seal_context(head));
   const std::string_view stored =
@@ -350,15 +347,8 @@ uint64_t frame_builder::frame_bytes() const { return padded_with_mark(end_); }
 std::vector<iovec> frame_builder::finish(frame_head head) {
   bytes_.append(frame_bytes() - end_ - 1, '\0');
   bytes_ += end_mark;
-  std::vector<iovec> pieces;
   const std::string_view own = bytes_;
-  size_t from = 0;
-  for (const shared_body& shared : shared_) {
-    pieces.push_back(piece_of(own.substr(from, shared.before - from)));
-    pieces.push_back(piece_of(*shared.body));
-    from = shared.before;
-  }
-  pieces.push_back(piece_of(own.substr(from)));
+  std::vector<iovec> pieces = spliced_pieces(own, shared_);
 
   size_t at = 8;
   for (const uint64_t field :

@@ -18,6 +18,7 @@
 #include "protocol/result.hpp"
 #include "storage/data_key.hpp"
 #include "storage/log/log_records.hpp"
+#include "storage/log/splice.hpp"
 
 namespace troupe::storage {
 
@@ -123,14 +124,9 @@ public:
   std::vector<iovec> finish(frame_head head);
 
 private:
-  struct shared_body {
-    size_t before; // this byte of `bytes_`
-    std::shared_ptr<const std::string> body;
-  };
-
   const data_key* key_;
   std::string bytes_;
-  std::vector<shared_body> shared_;
+  std::vector<spliced_body> shared_;
   std::vector<record> records_;
   uint64_t end_ = frame_head_bytes;
 };

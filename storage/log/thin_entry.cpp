@@ -10,8 +10,6 @@
 namespace troupe::storage {
 namespace {
 
-constexpr size_t min_uncopied_body = 2048;
-
 uint32_t with_record_sum(uint32_t sum, uint32_t record_sum) {
   return crc32c({reinterpret_cast<const char*>(&record_sum), sizeof record_sum}, sum);
 }
@@ -141,7 +139,7 @@ uint32_t entry_splitter::add_message(const message_view& message) {
     offset += format::frame_bytes;
   }
   const size_t at = own_.size();
-  if (draft_.key || message.body.size() < min_uncopied_body) {
+  if (draft_.key || message.body.size() < min_spliced_bytes) {
     format::append_record(own_, format::record_kind::message, message, draft_.key.get());
   } else {
     own_.append(format::record_bytes, '\0').append(message.subject).append(message.headers);
@@ -159,22 +157,6 @@ uint32_t entry_splitter::add_message(const message_view& message) {
 void entry_splitter::close_frame() {
   if (frame_) format::encode_frame(*frame_, &own_[frame_at_]);
   frame_.reset();
-}
-
-std::vector<iovec> entry_splitter::pieces() const {
-  std::vector<iovec> all;
-  const auto add_piece = [&all](std::string_view text) {
-    if (!text.empty()) all.push_back({const_cast<char*>(text.data()), text.size()});
-  };
-  const std::string_view own = own_;
-  size_t from = 0;
-  for (const shared_text& shared : shared_) {
-    add_piece(own.substr(from, shared.before - from));
-    add_piece(shared.text);
-    from = shared.before;
-  }
-  add_piece(own.substr(from));
-  return all;
 }
 
 } // namespace troupe::storage

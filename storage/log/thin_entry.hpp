@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "protocol/raft/ids.hpp"
+#include "storage/log/splice.hpp"
 #include "storage/segment/draft.hpp"
 
 namespace troupe::storage {
@@ -50,14 +51,9 @@ public:
   /// Returns where the pieces belong.
   uint64_t offset() const { return offset_; }
   uint64_t bytes() const { return outline_.end - offset_; }
-  std::vector<iovec> pieces() const;
+  std::vector<iovec> pieces() const { return spliced_pieces(own_, shared_); }
 
 private:
-  struct shared_text {
-    size_t before; // this byte of `own_`
-    std::string_view text;
-  };
-
   bool can_take(std::string_view entry) const;
   /// Returns the sum of its record.
   uint32_t add_message(const message_view& message);
@@ -67,7 +63,7 @@ private:
   draft_outline outline_;
   uint64_t offset_;
   std::string own_;
-  std::vector<shared_text> shared_;
+  std::vector<spliced_body> shared_;
   std::optional<format::frame_header> frame_; // the open one
   size_t frame_at_ = 0;                       // in `own_`
 };
