@@ -418,14 +418,54 @@ TEST_CASE("source: notices a rewind among the jobs that it had not confirmed at 
   b.deliver(1, 11 * second_ns), b.deliver(3, 13 * second_ns);
   b.edit([](auto& all) { all[0].filter_subject = "*"; });
   b.next_request();
-  b.accept("one");
+  b.accept_with_report(0, "3 13000000000 14000000000");
+  const bool has_passed_one = GENERATE(false, true);
+  if (has_passed_one) b.deliver(1, 11 * second_ns);
   b.restart();
   CHECK(has(b.next_request(), "Troupe-Position: 3 3 13000000000"));
+  CHECK(has(b.request.body, has_passed_one ? R"("opt_start_seq":2)" : R"("deliver_policy":"all")"));
   b.accept_with_report(0, "3 3000000000 4000000000"); // its clock has gone back too
   for (const int seq : {1, 2, 3})
     b.deliver(seq, seq * second_ns);
   CHECK(b.copied() == std::vector{1, 3, 1, 2, 3});
   CHECK(b.info().new_histories == 1);
+}
+
+TEST_CASE("source: after an edit it copies new jobs once, also without the origin's anchor",
+          "[jetstream]") {
+  copy_bench b(false);
+  b.is_durable = true;
+  b.edit([](auto& all) { all[0].filter_subject = "a"; });
+  b.next_request();
+  b.accept("one");
+  b.deliver(1, second_ns), b.deliver(3, 3 * second_ns);
+  b.edit([](auto& all) { all[0].filter_subject = "*"; });
+  b.next_request();
+  b.accept("one");
+  b.restart();
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    b.next_request();
+    b.accept("one");
+    b.deliver(2, 12 * second_ns), b.deliver(4, 14 * second_ns);
+  }
+  CHECK(b.copied() == std::vector{1, 3, 2, 4});
+  CHECK(b.info().new_histories == 1);
+}
+
+TEST_CASE("source: an anchor that names no message stays inexact after an edit", "[jetstream]") {
+  copy_bench b(false);
+  b.edit([](auto& all) {
+    all[0].filter_subject = "a";
+    all.push_back(all[0]);
+    all[1].filter_subject = "b";
+  });
+  b.reopen();
+  b.load_text("0\nO 5 a > > one 5 50\nO 1 b > > one 2 20");
+  b.edit([](auto& all) {
+    all.pop_back();
+    all[0].filter_subject.clear();
+  });
+  CHECK(has(b.next_request(), "Troupe-Position: 1 2 20"));
 }
 
 TEST_CASE("source: one that replaces two repeats the copies of neither", "[jetstream]") {

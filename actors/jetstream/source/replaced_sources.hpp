@@ -55,6 +55,14 @@ public:
     const auto of = origins_.find(origin_in_key(key));
     return of == origins_.end() ? 0 : of->second.end;
   }
+  /// Returns whether this is the exact anchor of one that has the origin of the key.
+  bool has_anchor(std::string_view key, const history_anchor& anchor) const {
+    const auto of = origins_.find(origin_in_key(key));
+    return of != origins_.end() && std::ranges::any_of(of->second.by_key, [&](const auto& one) {
+             return one.second.at.has_exact_anchor() && one.second.at.anchor == anchor;
+           });
+  }
+
   /// Returns whether one of them has copied this message. Up to the sequence `checked`, the caller
   /// compares the histories; beyond it, a message that is newer than an anchor counts as new.
   bool has_copied(std::string_view key, const history_anchor& message, std::string_view subject,

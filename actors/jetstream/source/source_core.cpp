@@ -182,7 +182,7 @@ void source_core::choose_start(consumer_config& c) const {
     if (c.opt_start_seq == 0 && start_time_ > 0
         && (!c.opt_start_time || c.opt_start_time->unix_ns() < start_time_))
       c.opt_start_time = api_time::at(start_time_);
-  } else if (at.anchor.time != 0 && !asks_by_sequence_) {
+  } else if (at.anchor.time != 0 && !asks_by_sequence_ && !progress_.is_moved_back()) {
     c.opt_start_time = api_time::at(at.anchor.time);
   } else {
     c.opt_start_seq = at.has_exact_anchor() ? at.anchor.sequence : at.sequence + 1;

@@ -4,18 +4,18 @@
 
 namespace troupe::jetstream {
 
-/// An edit may have moved the position back. The source then leaves out messages up to the anchor.
+bool source_progress::is_moved_back() const {
+  return state.edit != source_edit::none && state.at.anchor.sequence > state.at.sequence
+         && replaced_.has_anchor(state.key, state.at.anchor);
+}
+
 history_position source_progress::position_to_check() const {
-  const history_anchor& anchor = state.at.anchor;
-  if (state.edit == source_edit::none || anchor.sequence > replaced_.end_for(state.key))
-    return state.at;
-  return {std::max(state.at.sequence, anchor.sequence), anchor};
+  return is_moved_back() ? history_position{state.at.anchor.sequence, state.at.anchor} : state.at;
 }
 
 void source_progress::on_consumer(std::uint64_t starts_after, bool is_durable) {
-  const history_position at = position_to_check();
-  check = history_check(at, starts_after);
-  checked_ = at.sequence;
+  check = history_check(position_to_check(), starts_after);
+  checked_ = state.at.sequence;
   starts_after_ = starts_after;
   is_durable_ = is_durable;
   if (state.edit == source_edit::none) return;
@@ -43,14 +43,17 @@ bool source_progress::wants(const history_anchor& message, std::string_view subj
   const history_anchor& anchor = state.at.anchor;
   const bool is_doubtful =
       message.sequence > std::max(checked_, anchor.sequence) && message.time < anchor.time;
+  // The verdict `rewound` would have the source copy a new message a second time.
+  const bool awaits_anchor = check.result() == history_check::verdict::undecided && is_moved_back();
   return state.edit == source_edit::none || is_doubtful
-         || !replaced_.has_copied(state.key, message, subject, checked_);
+         || !replaced_.has_copied(state.key, message, subject,
+                                  awaits_anchor ? anchor.sequence : checked_);
 }
 
 void source_progress::pass(const history_anchor& message) {
   if (message.sequence < state.at.sequence) return;
   state.at.sequence = message.sequence;
-  if (check.result() == history_check::verdict::same) state.at.anchor = message;
+  if (check.result() == history_check::verdict::same && !is_moved_back()) state.at.anchor = message;
 }
 
 bool source_progress::rewind() {

@@ -22,6 +22,9 @@ public:
   source_progress(source_state state, const replaced_sources& replaced)
       : state(std::move(state)), replaced_(replaced) {}
 
+  /// Returns whether an edit has moved the position back. The source then leaves out messages up to
+  /// its anchor, so that anchor has to be checked.
+  bool is_moved_back() const;
   /// Returns the position by which the next consumer checks the origin's history.
   history_position position_to_check() const;
   /// Begins the check of a consumer that starts behind this sequence. A durable one has kept its
@@ -44,7 +47,7 @@ public:
 
 private:
   const replaced_sources& replaced_;
-  std::uint64_t checked_ = 0;      // the position that `check` judges
+  std::uint64_t checked_ = 0;      // the position when `check` began
   std::uint64_t starts_after_ = 0; // of the consumer
   bool is_durable_ = false;
 };
