@@ -66,7 +66,7 @@ troupe_list(TROUPE_CI_thread wire many_reactors)
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)
 # A draft needs more than 2 MiB/s to fill up, and ends when a voter seems to be down.
 troupe_list(TROUPE_SERIAL wire drafts)
-# In its storm, 120 clients give a login with TLS and bcrypt only their default timeouts.
+# In the storm, the client libraries time out if their logins with TLS and bcrypt wait for a core.
 troupe_list(TROUPE_SERIAL clients scenes)
 # `nsc pull` waits only 1 s for its answers.
 troupe_list(TROUPE_SERIAL wire nsc nsc_manual)
