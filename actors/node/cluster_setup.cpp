@@ -8,7 +8,6 @@
 #include <optional>
 #include <utility>
 
-#include "actors/node/listener.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/own_addresses.hpp"
 #include "actors/session/ask_slices.hpp"
@@ -160,12 +159,14 @@ std::vector<links::route_address> addresses_of(const std::vector<std::string>& u
 
 bool has_routes(const config::server_options& options) { return options.cluster.port != 0; }
 
-result<std::unique_ptr<cluster_service>> cluster_service::bind(const node_policy& policy,
-                                                               const other_ports& others) {
+result<std::unique_ptr<cluster_service>>
+cluster_service::bind(const node_policy& policy, const other_ports& others,
+                      std::vector<bound_socket>& not_open) {
   const config::cluster_options own = config::cluster_with_defaults(*policy.options);
-  auto bound = bind_socket(own.host, own.port);
+  auto bound = bind_socket(own.host, own.port, listening::later);
   if (!bound)
     return error{bound.error().code, "Error listening on router port: " + bound.error().context};
+  not_open.push_back(*bound);
   auto service = std::make_unique<cluster_service>();
   service->listener_ = bound->fd;
   service->port_ = bound->port;

@@ -8,6 +8,7 @@
 
 #include "actors/cluster/cluster_actor.hpp"
 #include "actors/node/link_directories.hpp"
+#include "actors/node/listener.hpp"
 #include "actors/session/session_messages.hpp"
 #include "config/options.hpp"
 #include "protocol/result.hpp"
@@ -48,10 +49,10 @@ struct other_ports {
 /// The node's routes. Belongs to the thread that has the node.
 class cluster_service {
 public:
-  /// Binds the port for routes and reads their rules. All that can fail is here, so that a node
-  /// with a fault in its cluster block ends before it has spawned an actor.
-  static result<std::unique_ptr<cluster_service>> bind(const node_policy& policy,
-                                                       const other_ports& others);
+  /// Binds the port for routes and reads their rules. So a node with a fault in its cluster block
+  /// ends before it has spawned an actor. Adds the socket to `not_open`.
+  static result<std::unique_ptr<cluster_service>>
+  bind(const node_policy& policy, const other_ports& others, std::vector<bound_socket>& not_open);
   ~cluster_service();
 
   /// Spawns the routes' actor. The hubs hear of servers that come and go.

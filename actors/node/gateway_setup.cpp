@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "actors/node/cluster_setup.hpp"
-#include "actors/node/listener.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/own_addresses.hpp"
 #include "actors/session/ask_slices.hpp"
@@ -76,13 +75,15 @@ void warn_of_insecure_gateways(const config::gateway_options& own) {
 
 } // namespace
 
-result<std::unique_ptr<gateway_service>> gateway_service::bind(const node_policy& policy) {
+result<std::unique_ptr<gateway_service>>
+gateway_service::bind(const node_policy& policy, std::vector<bound_socket>& not_open) {
   const config::gateway_options own = config::gateway_with_defaults(*policy.options);
   if (own.port == 0) return std::unique_ptr<gateway_service>();
-  const auto socket = bind_socket(own.host, own.port);
+  const auto socket = bind_socket(own.host, own.port, listening::later);
   if (!socket)
     return error{socket.error().code, "Error listening on gateway port: " + std::to_string(own.port)
                                           + " - " + socket.error().context};
+  not_open.push_back(*socket);
   auto service = std::make_unique<gateway_service>();
   service->listener_ = socket->fd;
   service->port_ = socket->port;

@@ -8,6 +8,7 @@
 
 #include "actors/gateway/gateway_actor.hpp"
 #include "actors/node/link_directories.hpp"
+#include "actors/node/listener.hpp"
 #include "actors/session/node_context.hpp"
 #include "protocol/result.hpp"
 
@@ -16,8 +17,9 @@ namespace troupe {
 /// The node's gateways. Belongs to the thread that has the node, and outlives its actor.
 class gateway_service {
 public:
-  /// Binds the port and reads the rules: all that can fail. nullptr without a gateway block.
-  static result<std::unique_ptr<gateway_service>> bind(const node_policy& policy);
+  /// Binds the port, adds it to `not_open` and reads the rules. nullptr without a gateway block.
+  static result<std::unique_ptr<gateway_service>> bind(const node_policy& policy,
+                                                       std::vector<bound_socket>& not_open);
   ~gateway_service();
 
   /// Spawns the supervisor of the gateways.

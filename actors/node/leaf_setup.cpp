@@ -11,7 +11,6 @@
 
 #include "actors/leaf/leaf_actor.hpp"
 #include "actors/node/link_directories.hpp"
-#include "actors/node/listener.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/session/ask_slices.hpp"
 #include "protocol/host_port.hpp"
@@ -44,16 +43,18 @@ leaf_service::~leaf_service() {
   if (inside_->listener >= 0) ::close(inside_->listener);
 }
 
-result<std::unique_ptr<leaf_service>> leaf_service::bind(const node_policy& policy) {
+result<std::unique_ptr<leaf_service>> leaf_service::bind(const node_policy& policy,
+                                                         std::vector<bound_socket>& not_open) {
   auto service = std::make_unique<leaf_service>();
   inside& in = *service->inside_;
   if (const config::leaf_options own = config::leafnodes_with_defaults(*policy.options);
       own.port != 0) {
-    const auto bound = bind_socket(own.host, own.port);
+    const auto bound = bind_socket(own.host, own.port, listening::later);
     if (!bound)
       return error{bound.error().code,
                    "Error listening on leafnode port: " + std::to_string(own.port) + " - "
                        + bound.error().context};
+    not_open.push_back(*bound);
     in.listener = bound->fd;
     in.port = bound->port;
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/node/listener.hpp"
 #include "actors/observe/leaf_snapshot.hpp"
 #include "actors/session/gather.hpp"
 #include "actors/session/session_messages.hpp"
@@ -28,8 +29,9 @@ bool judges_leaf_peers(const config::leaf_options& options);
 /// remotes it has no socket and no thread, and waits for a reload that brings the first remote.
 class leaf_service {
 public:
-  /// Binds the port for leaf nodes and reads their rules. All that can fail is here.
-  static result<std::unique_ptr<leaf_service>> bind(const node_policy& policy);
+  /// Binds the port for leaf nodes, adds it to `not_open` and reads their rules.
+  static result<std::unique_ptr<leaf_service>> bind(const node_policy& policy,
+                                                    std::vector<bound_socket>& not_open);
   leaf_service();
   ~leaf_service();
 

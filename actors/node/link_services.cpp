@@ -37,15 +37,15 @@ bool has_links(const config::server_options& options) {
   return has_routes(options) || options.gateway.port != 0 || has_leafs(options);
 }
 
-result<void> link_services::bind(const node_policy& policy) {
-  auto bound_leafs = leaf_service::bind(policy);
+result<void> link_services::bind(const node_policy& policy, std::vector<bound_socket>& not_open) {
+  auto bound_leafs = leaf_service::bind(policy, not_open);
   if (!bound_leafs) return bound_leafs.error();
   leafs = std::move(*bound_leafs);
-  auto bound_gateways = gateway_service::bind(policy);
+  auto bound_gateways = gateway_service::bind(policy, not_open);
   if (!bound_gateways) return bound_gateways.error();
   gateways = std::move(*bound_gateways);
   if (!has_routes(*policy.options)) return {};
-  auto bound_routes = cluster_service::bind(policy, other_ports_of(*this));
+  auto bound_routes = cluster_service::bind(policy, other_ports_of(*this), not_open);
   if (!bound_routes) return bound_routes.error();
   routes = std::move(*bound_routes);
   return {};

@@ -264,7 +264,7 @@ result<void> node::parts::build_context(const std::function<void()>& before_stre
   };
   c.accounts = std::make_shared<routing::account_directory>(shards);
   c.accounts->apply(jetstream::with_domain_mappings(options), c.policy()->system_account);
-  if (auto ok = links.bind(*c.policy()); !ok) return ok;
+  if (auto ok = links.bind(*c.policy(), not_open); !ok) return ok;
   if (before_streams) before_streams();
   if (auto ok = jetstream->open(options); !ok) return ok;
   return resolve_system_account();
@@ -476,11 +476,11 @@ result<void> node::start(const std::function<void()>& before_clients,
   auto bound = listen_on(p_->options.host, p_->options.port, listening::later);
   if (!bound) return bound.error();
   p_->port = bound->port;
-  p_->not_open.push_back(*bound);
   if (auto ok = p_->build_context(before_streams); !ok) {
     ::close(bound->fd);
     return ok.error();
   }
+  p_->not_open.push_back(*bound);
   routing::account_ptr global = p_->context->accounts->get(routing::global_account);
   global->shard(0);
   p_->make_system_account(*this);
@@ -518,8 +518,8 @@ result<void> node::start(const std::function<void()>& before_clients,
     caf::anon_send(root, reactor_failed{r, std::string(where) + ": " + what});
   });
   if (before_clients) before_clients();
-  p_->links.announce(p_->options);
   auto open = open_ports(p_->not_open);
+  if (open) p_->links.announce(p_->options);
   p_->drivers->start();
   p_->watch_certificates(*p_->context->policy());
   p_->started = true;

@@ -78,7 +78,8 @@ simulated_server::simulated_server(cluster_simulation& world, size_t number)
 
 void simulated_server::boot() {
   const node_policy_ptr policy = make_policy();
-  if (const result<void> bound = links_.bind(*policy); !bound)
+  std::vector<bound_socket> not_open; // the simulated network has no sockets to open
+  if (const result<void> bound = links_.bind(*policy, not_open); !bound)
     throw std::runtime_error(bound.error().context);
   context_->publish(policy);
   context_->publish(

@@ -1,5 +1,6 @@
 """A running server whose disk fills up or fails: what clients are told, and that all confirmed messages stay."""
 
+import concurrent.futures
 import contextlib
 import errno
 import json
@@ -7,6 +8,8 @@ import os
 import pathlib
 import random
 import signal
+import socket
+import tempfile
 import time
 import unittest
 from collections.abc import Iterator
@@ -16,7 +19,7 @@ from harness.consumers import LONG, ConsumerCase, seqs
 from harness.jetstream import Asker, header
 from harness.jetstream_accounts import next_json
 from harness.replica_case import ON, ReplicaCase
-from harness.server import Server, server_binary, wait_until
+from harness.server import Server, free_port, server_binary, wait_until
 
 LIBRARY = pathlib.Path(server_binary()).parent / "test" / "disk_faults.so"
 NO_SPACE, STORE_FAILED = 10023, 10077
@@ -192,6 +195,45 @@ class DiskFaults(ConsumerCase):
         self.restart(kill=True)
         stored = {d.seq: d.body for d in self.reader().drain()}
         self.assertEqual([seq for seq, body in confirmed.items() if stored.get(seq) != body], [])
+
+
+@unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
+class LongStart(unittest.TestCase):
+    def test_no_port_takes_a_connection_that_would_get_no_answer(self) -> None:
+        faults = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        gate = faults / "fdatasync"
+        os.mkfifo(gate)  # holds the first sync until its writer has closed it
+        ports = {kind: free_port() for kind in ("cluster", "gateway", "leafnodes", "client")}
+        config = f"""
+            server_name: n1
+            accounts {{ SYS {{}} }}
+            system_account: SYS
+            cluster {{ name: west, listen: "127.0.0.1:{ports["cluster"]}", routes: ["nats://127.0.0.1:{ports["cluster"]}"] }}
+            gateway {{ name: west, listen: "127.0.0.1:{ports["gateway"]}" }}
+            leafnodes {{ listen: "127.0.0.1:{ports["leafnodes"]}" }}
+        """
+
+        def accepts(kind: str) -> bool:
+            with socket.socket() as one:
+                return one.connect_ex(("127.0.0.1", ports[kind])) == 0
+
+        def open_gate() -> int | None:
+            with contextlib.suppress(OSError):  # no reader yet
+                return os.open(gate, os.O_WRONLY | os.O_NONBLOCK)
+            return None
+
+        def open_while_held() -> list[str]:
+            with open(wait_until(open_gate, "the store's first sync"), "wb"):
+                gate.unlink()
+                return list(filter(accepts, ports))
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            early = pool.submit(open_while_held)
+            node = Server("-js", "-sd", "{dir}", config=config, port=ports["client"],
+                          env={"LD_PRELOAD": str(LIBRARY), "TROUPE_DISK_FAULTS": str(faults)})
+            self.addCleanup(node.kill)
+        self.assertEqual(early.result(), [])
+        self.assertEqual(list(filter(accepts, ports)), list(ports))
 
 
 @unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
