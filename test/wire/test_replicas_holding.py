@@ -136,12 +136,17 @@ class StreamImports(ReplicaCase):
         node.server.wait_log('of account "E", for a stream of an account that imports them')
 
     def test_messages_for_an_absent_stream_are_bounded_and_their_loss_is_reported(self) -> None:
+        # The messages wait for 4 s only, in which a slow server would not read up to the usual bound of 64 MiB.
+        self.cluster.stop()
+        for node in self.cluster.nodes:
+            node.env = {"GOMEMLIMIT": "128MiB"}  # makes it 4 MiB
+        self.cluster.start()
         holder = self.stream(replicas=1)
         self.publish_during(holder)
         node = self.others(holder)[0]
         exporter = Caller(self, node.server, user="E", **{"pass": "p"})
         holder.kill()
-        exporter.c.send(pub("e.x", "x" * 500_000) * 160).send("PING\r\n")
+        exporter.c.send(pub("e.x", "x" * 500_000) * 16).send("PING\r\n")
         self.assertEqual(exporter.c.read_op().strip(), b"PONG")
         node.server.wait_log('imports them, the last on "e.x": too many publishes wait for their streams')
         wait_until(lambda: "handover_failed" in node.problems(), "the loss in /statusz")
