@@ -6,6 +6,7 @@
 
 #include "actors/jetstream/stream/usage_meter.hpp"
 #include "actors/reactor/fault_targets.hpp"
+#include "storage/segment/segment_file.hpp"
 #include "test/sim/jetstream/old_stores.hpp"
 #include "test/sim/jetstream/replica_checker.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -334,6 +335,7 @@ void fault_injector::damage_file(rare_path kind, size_t node, const std::string&
   if (!bytes) return;
   const uint64_t at = world_.below(bytes->find_last_not_of('\0') + 2);
   world_.trace(host_of_node(node), "damage to " + path + " at " + std::to_string(at));
+  damaged_files_.emplace(node, path);
   if (path.ends_with("/meta")) ++losses_[node];
   if (kind != rare_path::cut_stream) {
     files.flip(path, 8 * at + world_.below(8));
@@ -418,6 +420,17 @@ void fault_injector::exceed_limits(size_t node, nanos duration) {
   }
 }
 
+bool fault_injector::has_damaged_with_index(size_t node, std::string_view text) const {
+  return std::ranges::any_of(damaged_files_, [&](const auto& one) {
+    const auto& [at, path] = one;
+    const size_t slash = path.rfind('/');
+    const uint64_t number = storage::file_number(std::string_view{path}.substr(slash + 1), ".seg");
+    const storage::stream_files stream{nullptr, path.substr(0, slash), nullptr};
+    return at == node && number > 0 && text.contains(path)
+           && damaged_files_.contains({node, stream.index_path(number)});
+  });
+}
+
 bool fault_injector::explains(size_t node, std::string_view text) const {
   const auto says = [text](std::string_view part) { return text.find(part) != text.npos; };
   if (!failures_.empty() && says(injected_failure().what())) return true;
@@ -427,6 +440,7 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
   if (restored_.contains(node) && !says("has forked")
       && (says("on an old copy of its store:") || says("/quarantine/")))
     return true;
+  if (says("has lost messages, and so has its index")) return has_damaged_with_index(node, text);
   if (says("a majority of its replicas")) return !filled_.empty() || !erring_.empty();
   if (erring_.contains(node)
       && (says("input/output error") || says("no space") || says("disk is full")))

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -55,6 +56,8 @@ private:
   void damage_log(size_t node, nanos duration);
   void damage_files(rare_path kind, size_t node, nanos duration);
   void damage_file(rare_path kind, size_t node, const std::string& path);
+  /// Returns whether the text names a segment that was damaged together with its index file.
+  bool has_damaged_with_index(size_t node, std::string_view text) const;
   void fill_disk(size_t node, nanos duration);
   void hang_disk(size_t node, nanos duration);
   void fail_syncs(size_t node, nanos duration);
@@ -82,6 +85,7 @@ private:
   std::vector<rare_path> kinds_;
   std::set<size_t> forgetful_, filled_, erring_;
   std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
+  std::set<std::pair<size_t, std::string>> damaged_files_; // node and path
   std::vector<size_t> losses_;
   std::set<size_t> restored_;                               // on an old copy
   std::map<std::pair<size_t, rare_path>, size_t> failures_; // of actors, by node and kind
