@@ -440,7 +440,8 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
   if (restored_.contains(node) && !says("has forked")
       && (says("on an old copy of its store:") || says("/quarantine/")))
     return true;
-  if (says("has lost messages, and so has its index")) return has_damaged_with_index(node, text);
+  if (says("has lost messages, and so has its index") && has_damaged_with_index(node, text))
+    return true;
   if (says("a majority of its replicas")) return !filled_.empty() || !erring_.empty();
   if (erring_.contains(node)
       && (says("input/output error") || says("no space") || says("disk is full")))
