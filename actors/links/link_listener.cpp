@@ -41,6 +41,8 @@ void link_listener::on_io(uint32_t) {
     const int fd = accept_outside_reserve(fd_, from, accepted_for::messaging);
     if (fd < 0) {
       if (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED) return;
+      // The start could not open the port, and has reported that. epoll would signal it for ever.
+      if (errno == EINVAL) return close();
       log::error("Temporary {} Accept Error({}), sleeping 1000ms", kind_, system_error_text(errno));
       return home_->rewatch(slot_, 0);
     }

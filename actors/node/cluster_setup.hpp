@@ -49,8 +49,7 @@ struct other_ports {
 /// The node's routes. Belongs to the thread that has the node.
 class cluster_service {
 public:
-  /// Binds the port for routes and reads their rules. So a node with a fault in its cluster block
-  /// ends before it has spawned an actor. Adds the socket to `not_open`.
+  /// Binds the port for routes, adds it to `not_open` and reads their rules.
   static result<std::unique_ptr<cluster_service>>
   bind(const node_policy& policy, const other_ports& others, std::vector<bound_socket>& not_open);
   ~cluster_service();

@@ -26,8 +26,8 @@ struct link_services {
   std::unique_ptr<gateway_service> gateways; // nullptr: the node has none
   std::unique_ptr<cluster_service> routes;   // likewise
 
-  /// Binds the ports and reads the rules. Adds the sockets, which the services own, to `not_open`:
-  /// a server that connected during a long start would time out.
+  /// Binds the ports and reads the rules. Adds the sockets to `not_open`; the services own them.
+  /// The node opens them once it is ready, so that no peer times out during a long start.
   result<void> bind(const node_policy& policy, std::vector<bound_socket>& not_open);
   /// Spawns the actors, before the drivers run. Makes `workers` unless they are set.
   void open(driver_pool& reactors, const std::shared_ptr<node_context>& node,

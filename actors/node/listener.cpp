@@ -154,7 +154,8 @@ bool listener_actor::accept_one() {
   if (fd < 0) {
     if (errno == EAGAIN || errno == EWOULDBLOCK) return false;
     if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO || errno == EPERM) return true;
-    back_off(errno);
+    if (errno == EINVAL) stop(); // the start could not open the port, and has reported that
+    else back_off(errno);
     return false;
   }
   backoff_.reset();

@@ -235,6 +235,12 @@ class LongStart(unittest.TestCase):
         self.assertEqual(early.result(), [])
         self.assertEqual(list(filter(accepts, ports)), list(ports))
 
+    def test_a_port_that_cannot_open_is_reported_once(self) -> None:
+        address = f"127.0.0.1:{free_port()}"
+        with self.assertRaisesRegex(AssertionError, f"(?s)ended with 1 .*{address}: bind: address already in use") as failure:
+            Server(config=f'cluster {{ name: west, listen: "{address}" }}\nleafnodes {{ listen: "{address}" }}\n')
+        self.assertNotIn("Accept Error", str(failure.exception))
+
 
 @unittest.skipUnless(LIBRARY.exists(), "no test/disk_faults.so beside the server")
 class HeldCreation(ConsumerCase):
