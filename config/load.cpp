@@ -432,6 +432,7 @@ load_result load(const value& root, server_options base, const parse_environment
     load_option(ctx, key, v);
   finish_operators(ctx);
   load_users_and_accounts(ctx, *m);
+  load_cold_storage(ctx, root);
   check_callout_accounts(ctx, root.at);
   check_key_algorithms(ctx, root);
   for (auto name : {"trace_verbose", "trace_headers"})

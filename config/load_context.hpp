@@ -150,6 +150,8 @@ void load_jetstream(load_context& ctx, const std::string& key, const value& v);
 /// ... of an account.
 void load_account_jetstream(load_context& ctx, const std::string& key, const value& v,
                             account_options& out);
+/// Loads `jetstream.cold_storage` into options.cold. After accounts and operators.
+void load_cold_storage(load_context& ctx, const value& root);
 /// Whether a jetstream option switches it on.
 bool jetstream_enabled(const value& v);
 /// What a whole file says of parts that are not built.

@@ -221,7 +221,7 @@ bool is_text_option(std::string_view key) {
 
 bool is_secret_option(std::string_view key) {
   return has_name("pass password token seed jwt key ek encryption_key prev_key prev_ek prev_encryption_key "
-                  "encryption_password srk_password client_secret",
+                  "encryption_password srk_password client_secret access_key secret_key session_token",
                   key);
 }
 
@@ -297,7 +297,7 @@ constexpr compared special[] = {
     {"leafnodes", unlike<&o::leafnodes>},
     {"default_js_domain", unlike<&o::default_js_domain>},
     {"jetstream",
-     [](const o& a, const o& b) { return a.jetstream != b.jetstream || a.js != b.js; }},
+     [](const o& a, const o& b) { return a.jetstream != b.jetstream || a.js != b.js || a.cold != b.cold; }},
     {"operator", unlike_operators<&operator_options::jwts>},
     {"trusted_keys", unlike_operators<&operator_options::trusted_keys>},
     {"default_sentinel", unlike_operators<&operator_options::default_sentinel>},

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "config/cluster_options.hpp"
+#include "config/cold_options.hpp"
 #include "config/declared_parts.hpp"
 #include "config/gateway_options.hpp"
 #include "config/identity_options.hpp"
@@ -151,6 +152,7 @@ struct server_options {
   bool jetstream = false;
   std::string store_dir; // empty: see jetstream::find_store_place
   jetstream_options js;
+  std::optional<cold_options> cold; // the block `jetstream.cold_storage`
   std::map<std::string, std::string> default_js_domain; // account -> domain
 
   // -- other servers

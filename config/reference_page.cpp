@@ -26,7 +26,7 @@ environment variable. Names do not depend on case. Plain JSON is fine too.
 - **Sizes** are integers, or texts that end in `K`, `M`, `G` or `T` (powers of 1024). An **address** is a port or
   `"host:port"`.
 - **Reload**: `live` takes effect when the file is read again (SIGHUP, `troupe --signal reload`); `restart` makes a
-  reload that changes it fail as a whole, and nothing changes. Some `live` options allow only certain changes.
+  reload that changes it fail as a whole, and nothing changes. Options are `live` unless marked, but some allow only certain changes.
 - **State**, unless the option `works`: `not yet`: accepted with a warning and without effect; `not yet, refused`: it should protect
   something, so the server does not start with it (`--allow_unsupported` starts it UNPROTECTED); `refused`: always an
   error; `no effect`: accepted and ignored, because Troupe does not need it.
@@ -128,16 +128,34 @@ std::string nested_text(std::string_view nested) {
   return std::string(each ? " Any names, each as in [" : " See [") + block_paths(block).front() + "](#" + block + ").";
 }
 
-/// The bounds and the state as sentences, where there is something to say.
-std::string remarks_text(const option_row& row) {
+constexpr std::string_view own_prefix = "Troupe only: ", restart_remark = " Reload: restart.";
+
+/// What holds for all options of a block. The manual says it once, above the table.
+struct shared_remarks {
+  bool is_own = false, needs_restart = false;
+};
+
+shared_remarks shared_remarks_of(std::string_view block) {
+  shared_remarks all{true, true};
+  for (const option_row& row : block_options()) {
+    if (row.block != block) continue;
+    all.is_own &= row.doc.starts_with(own_prefix);
+    all.needs_restart &= row.reload == apply::restart;
+  }
+  return all;
+}
+
+/// The bounds, the reload and the state as sentences, where there is something to say.
+std::string remarks_text(const option_row& row, shared_remarks shared) {
   std::string out;
   if (const std::string bounds = bounds_text(row); !bounds.empty()) out += " Range: " + bounds + ".";
+  if (row.reload == apply::restart && !shared.needs_restart) out += restart_remark;
   if (row.state != support::built) out += " State: " + std::string(state_text(row.state)) + ".";
   return out;
 }
 
-std::string row_text(const option_row& row, page_layout layout) {
-  std::string doc(row.doc);
+std::string row_text(const option_row& row, page_layout layout, shared_remarks shared = {}) {
+  std::string doc(row.doc.substr(shared.is_own ? own_prefix.size() : 0));
   for (auto at = doc.find_first_of("|<"); at != std::string::npos;
        at = doc.find_first_of("|<", at + 2))
     doc.insert(at, "\\"); // they would end a cell, or begin a tag
@@ -145,7 +163,7 @@ std::string row_text(const option_row& row, page_layout layout) {
   const std::string reload = row.reload == apply::live ? "live" : "restart";
   const std::string middle =
       layout == page_layout::manual
-          ? reload + " | " + doc + remarks_text(row)
+          ? doc + remarks_text(row, shared)
           : bounds_text(row) + " | " + reload + " | " + std::string(state_text(row.state)) + " | " + doc;
   return "| " + names_text(row.names) + " | " + std::string(type_text(row.type)) + " | " + fallback
          + " | " + middle + (row.state == support::refused ? "" : nested_text(row.nested)) + " |\n";
@@ -153,18 +171,21 @@ std::string row_text(const option_row& row, page_layout layout) {
 
 std::string_view table_head(page_layout layout) {
   return layout == page_layout::manual
-             ? "| option | type | default | reload | |\n|---|---|---|---|---|\n"
+             ? "| option | type | default | |\n|---|---|---|---|\n"
              : "| option | type | default | bounds | reload | state | |\n|---|---|---|---|---|---|---|\n";
 }
 
 /// The block's first path as a heading, then its others. Links use the table's name of the block.
-std::string block_head(std::string_view block) {
+std::string block_head(std::string_view block, shared_remarks shared) {
   const std::vector<std::string> paths = block_paths(block);
   std::string others;
   for (size_t i = 1; i < paths.size(); ++i)
     others += (i == 1 ? "Also in " : ", ") + code(paths[i]);
+  if (!others.empty()) others += ".";
+  if (shared.is_own) others += " Troupe only.";
+  if (shared.needs_restart) others += restart_remark;
   return "\n<a id=\"" + std::string(block) + "\"></a>\n\n## " + paths.front() + "\n\n"
-         + (others.empty() ? "" : others + ".\n\n");
+         + (others.empty() ? "" : others.substr(others.starts_with(' ') ? 1 : 0) + "\n\n");
 }
 
 } // namespace
@@ -179,9 +200,10 @@ std::string reference_page(page_layout layout) {
     if (std::find(blocks.begin(), blocks.end(), row.block) == blocks.end())
       blocks.push_back(row.block);
   for (auto block : blocks) {
-    out += block_head(block) + std::string(table_head(layout));
+    const auto shared = layout == page_layout::manual ? shared_remarks_of(block) : shared_remarks{};
+    out += block_head(block, shared) + std::string(table_head(layout));
     for (auto& row : block_options())
-      if (row.block == block) out += row_text(row, layout);
+      if (row.block == block) out += row_text(row, layout, shared);
   }
   return out;
 }

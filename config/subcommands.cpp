@@ -209,6 +209,24 @@ subcommand store_subcommand(const flag_help& json) {
       {"check /var/lib/troupe", "import /var/lib/nats /var/lib/troupe"}};
 }
 
+subcommand cold_subcommand(const flag_help& json) {
+  return {"cold",
+          "<command> [<prefix>|<object>] [<server>]",
+          "Check, claim or recover from the cold store",
+          "check: shows the claims and each stream's prefix. A stream's leader also names its "
+          "missing and unknown objects.\n"
+          "claim: deletes the claims of other clusters and copies. Stop their servers first.\n"
+          "recover <prefix>|--all: brings a stream back from its objects, without its local "
+          "messages and consumers. --all leaves deleted streams out.\n"
+          "drop <object>: gives up a missing or damaged object, on its stream's leader. Its "
+          "messages are LOST.\n"
+          "Exit code: 0 done, 1 refused, incomplete or no answer, 2 wrong use.\n",
+          {json, flag("--timeout", "<seconds>", "Time to wait for the result (default: 1h)"),
+           flag("--all", "", "Recover all prefixes that have no stream")},
+          "check claim recover drop",
+          {"check", "recover --all"}};
+}
+
 subcommand access_subcommand(const flag_help& json) {
   return {"access",
           "-c <file> --user <name>|--token-file <file>",
@@ -229,6 +247,7 @@ std::vector<subcommand> make_subcommands() {
   std::vector<subcommand> all = server_commands(json, timeout);
   std::ranges::move(stream_commands(json, timeout), std::back_inserter(all));
   std::ranges::move(data_commands(json, timeout), std::back_inserter(all));
+  all.push_back(cold_subcommand(json));
   all.push_back(store_subcommand(json));
   all.push_back(access_subcommand(json));
   all.push_back(fail_subcommand(json, timeout));
@@ -284,7 +303,14 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     words = words.subspan(1);
   }
   if (out.name == "store") return out.help ? "" : set_store_words(out, words);
-  if (out.all && out.verb != "rescue") return "--all belongs to rescue";
+  if (out.all && out.verb != "rescue" && out.verb != "recover")
+    return out.name == "cold" ? "--all belongs to recover" : "--all belongs to rescue";
+  if ((out.verb == "recover" || out.verb == "drop") && !out.all && !out.help) {
+    if (words.empty() || words[0].empty() || words[0] == "*")
+      return out.verb == "drop" ? "name an object" : "name a prefix, or give --all";
+    out.stream = words[0];
+    words = words.subspan(1);
+  }
   if ((out.hang || out.release) && out.verb != "lane") return "--hang and --release belong to lane";
   if (!out.may_stop && (out.wait.count() > 0 || !out.accepted.empty()))
     return "--wait and --accept belong to --may-stop";
@@ -434,6 +460,7 @@ const std::vector<actor_kind>& actor_kinds() {
       {"stream", {"stream"}},
       {"consumer", {"consumer"}},
       {"meta", {"meta"}},
+      {"cold", {"cold"}},
       {"link", {"link"}},
       {"listener", {"listener"}},
       {"connection", {"client", "mqtt client"}},
@@ -484,6 +511,7 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
   operator_command out;
   out.name = args[0];
   if (out.name == "mqtt" || out.name == "redrive") out.account = "$G";
+  if (out.name == "cold") out.timeout = std::chrono::hours(1);
   std::vector<std::string> words;
   for (size_t i = 1; i < args.size(); ++i) {
     const std::string& arg = args[i];

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 
 namespace troupe::config {
 
@@ -93,6 +94,16 @@ result<void> validate_default_domains(const server_options& o) {
   return {};
 }
 
+/// A start moves what it does not know in the store's folder to the quarantine.
+result<void> validate_cold_folder(const server_options& o) {
+  const std::string* const folder = o.cold ? std::get_if<std::string>(&o.cold->place) : nullptr;
+  if (folder == nullptr || o.store_dir.empty()) return {};
+  std::error_code ignored;
+  const std::string own = std::filesystem::absolute(o.store_dir + "/troupe/", ignored).lexically_normal();
+  if (own.empty() || !(*folder + "/").starts_with(own)) return {};
+  return bad("cold_storage.url lies in " + go_quote(own) + ", which belongs to the store: choose another folder");
+}
+
 } // namespace
 
 result<advertised_address> parse_advertise(const std::string& text) {
@@ -162,6 +173,7 @@ result<void> validate(const server_options& o, const server_options* running) {
   for (std::string& one : validate_parts(o)) found.push_back(std::move(one));
   check(validate_websocket(o), found);
   check(validate_default_domains(o), found);
+  check(validate_cold_folder(o), found);
   if (found.empty()) return {};
   std::string all;
   for (auto& one : found)

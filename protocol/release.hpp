@@ -80,13 +80,16 @@ bool has_kept_subjects(const stream_config& asked); // in jetstream/confinement.
 inline constexpr level_feature kept_subjects{
     3, "a role's update of a stream without `subscribe` for its subjects", has_kept_subjects};
 inline constexpr level_feature drafted_segments{3, "replicas write large messages only once"};
+bool is_tiered_stream(const stream_config& config); // in jetstream/cold_rules.cpp
+inline constexpr level_feature cold_storage{3, "metadata troupe.cold_after or troupe.local_bytes",
+                                            is_tiered_stream};
 inline constexpr std::array built_features{
     reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,
     copied_ids,        kept_consumers,    spreading_leaders,    interleaved_pieces,
     resumed_pulls,     pinned_options,    held_publishes,       private_transfers,
     migrated_jobs,     addressed_redrive, lazy_syncs,           mqtt_records,
     owned_consumers,   confined_assets,   held_imports,         stored_will_conditions,
-    kept_subjects,     drafted_segments};
+    kept_subjects,     drafted_segments,  cold_storage};
 inline constexpr release_info built_release{own_version, 3, built_features};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.

@@ -67,6 +67,13 @@ std::string percent_encoded(std::string_view text, Predicate needs_escape) {
   return out;
 }
 
+/// Escapes all but the unreserved characters of RFC 3986, for a value in a query or a form.
+inline std::string query_escaped(std::string_view text) {
+  return percent_encoded(text, [](char c) {
+    return !is_letter(c) && !is_digit(c) && c != '-' && c != '.' && c != '_' && c != '~';
+  });
+}
+
 /// Without these characters at both ends.
 constexpr std::string_view trim(std::string_view text, std::string_view what) {
   text.remove_prefix(std::min(text.find_first_not_of(what), text.size()));

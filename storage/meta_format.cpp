@@ -14,6 +14,8 @@ constexpr std::string_view encrypted_magic{"TRPenc\r\n", 8};
 constexpr std::string_view store_magic{"TRPsto\r\n", 8};
 /// A release without replication must not serve a replica as a stream of its own.
 constexpr uint16_t meta_format = 1, replicated_meta_format = 2;
+/// Release 0.2.0 would take the boundary of the cold messages for the first message.
+constexpr uint16_t cold_meta_format = 3;
 /// Release 0.1.0 must not open a store above level 1.
 constexpr uint16_t leveled_store_format = 2;
 
@@ -29,6 +31,7 @@ void put_meta_fields(std::string& out, const stream_meta& meta) {
   format::put_fixed(out, static_cast<uint32_t>(meta.peers.size()));
   for (const uint64_t peer : meta.peers)
     format::put_fixed(out, peer);
+  if (meta.has_cold) format::put_fixed(out, uint8_t{1});
 }
 
 result<stream_meta> take_meta_fields(format::byte_reader& in) {
@@ -43,6 +46,7 @@ result<stream_meta> take_meta_fields(format::byte_reader& in) {
     for (auto left = in.fixed<uint32_t>(); left > 0 && in.ok(); --left)
       meta.peers.push_back(in.fixed<uint64_t>());
   }
+  if (!in.rest().empty()) meta.has_cold = in.fixed<uint8_t>() == 1;
   if (!in.ok()) return format::damaged_file();
   return meta;
 }
@@ -65,7 +69,9 @@ result<stream_meta> decode_meta_up_to(uint16_t known, std::string_view bytes,
 } // namespace
 
 std::string encode_stream_meta(const stream_meta& meta, const store_keys& keys) {
-  const uint16_t version = meta.group != 0 ? replicated_meta_format : meta_format;
+  const uint16_t version = meta.has_cold     ? cold_meta_format
+                           : meta.group != 0 ? replicated_meta_format
+                                             : meta_format;
   std::string body;
   if (meta.key) format::put_sized(body, meta.key->secret());
   put_meta_fields(body, meta);
@@ -74,7 +80,7 @@ std::string encode_stream_meta(const stream_meta& meta, const store_keys& keys) 
 }
 
 result<stream_meta> decode_stream_meta(std::string_view bytes, const store_keys& keys) {
-  auto meta = decode_meta_up_to(replicated_meta_format, bytes, keys);
+  auto meta = decode_meta_up_to(cold_meta_format, bytes, keys);
   if (meta || meta.error().code != errc::unsupported) return meta;
   auto front = decode_meta_up_to(UINT16_MAX, bytes, keys);
   if (!front) return front.error().code == errc::unauthorized ? front : meta;

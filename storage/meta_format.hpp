@@ -28,6 +28,8 @@ struct stream_meta {
   std::vector<uint64_t> peers{}; // the voters of that group
   uint64_t version = 0;          // of `config` in the catalog
   std::string unsupported{};     // not stored: the file has a later format, and must stay as it is
+  /// The stream may have cold messages, or had some. It stays set, and needs a reader of format 3.
+  bool has_cold = false;
 };
 
 /// The node's place in a JetStream cluster; 0 is none.

@@ -11,6 +11,7 @@ namespace troupe::storage {
 struct sequence_range {
   stream_seq first{};
   uint64_t count = 0;
+  bool operator==(const sequence_range&) const = default;
 };
 
 /// One behind its last sequence.

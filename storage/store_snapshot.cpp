@@ -62,12 +62,14 @@ result<void> snapshot_batch::read(const std::function<void(const message_view&)>
 store_snapshot::store_snapshot(stream_store& store, stream_seq from, snapshot_limits limits)
     : store_(&store), limits_(limits), end_(store.marks().next),
       from_(std::clamp(from, store.marks().live, end_)),
-      listed_(store.totals().deleted == 0 ? from_ : store.marks().live), gap_begins_(listed_) {
-  for (const auto& in : store.segments()) {
+      listed_(store.totals().deleted == 0 || !limits.lists_gaps ? from_ : store.marks().live),
+      gap_begins_(listed_) {
+  for (const auto& in :
+       std::ranges::subrange(store.index_.segment_from(listed_), store.segments().end())) {
     if (in->messages == 0) continue;
     const size_t slots = in->is_paged() ? 0 : in->index.slots();
     const stream_seq end = in->is_paged() ? in->gaps->end() : in->index.sequence(slots - 1) + 1;
-    parts_.push_back({in, slots, end, in->gaps, in->pages});
+    parts_.push_back({in, slots, in->first(), end, in->gaps, in->pages});
   }
   release_before(listed_);
   for (const stream_writer::piece& one : store.writer_->pieces()) {
@@ -84,8 +86,10 @@ store_snapshot::~store_snapshot() {
 
 /// Null also for a copy that was made after the instant: its sources no longer change.
 store_snapshot::part* store_snapshot::part_of(const segment& in) {
-  const auto at = std::ranges::lower_bound(parts_, in.number, {},
-                                           [](const part& one) { return one.in->number; });
+  const auto at =
+      std::ranges::lower_bound(parts_, stream_files::rank_of(in.number), {}, [](const part& one) {
+        return stream_files::rank_of(one.in->number);
+      });
   return at != parts_.end() && at->in.get() == &in ? &*at : nullptr;
 }
 
@@ -241,14 +245,15 @@ void store_snapshot::before_paging(const segment& in, const index_file_ptr& page
   its->removed = std::vector<bool>{};
 }
 
-void store_snapshot::before_erase(const segment& in, stream_seq sequence) {
+void store_snapshot::before_erase(const record_spot& record, stream_seq sequence) {
+  const segment& in = *record.in;
   const part* const its = part_of(in);
   if (its == nullptr || sequence < from_ || sequence >= its->end || erased_.contains(sequence))
     return;
   if (its->gaps ? !its->gaps->has_message(sequence) : !its->had(in.index.find(sequence))) return;
   if (erased_bytes_ > limits_.erased_bytes)
     return fail("too many messages were erased before the backup reached them");
-  const auto message = store_->reader_->read(sequence);
+  const auto message = store_->reader_->read(sequence, record);
   if (!message)
     return fail("message " + std::to_string(value(sequence))
                 + " was erased before the backup reached it");
@@ -260,7 +265,7 @@ void store_snapshot::before_erase(const segment& in, stream_seq sequence) {
 
 void store_snapshot::keep_removed_files(write_job& job) {
   for (part& one : parts_) {
-    if (one.in->file || one.is_kept || one.end <= from_) continue;
+    if (one.in->file || one.in->cold || one.is_kept || one.end <= from_) continue;
     one.is_kept = true;
     kept_bytes_ += one.in->end;
     if (!one.unwritten.empty() && one.unwritten.front().offset == 0) continue;

@@ -7,6 +7,7 @@
 //   removes from the front       nothing: those slots stay live
 //   removes one message          a bit, or the gaps that a paged segment had
 //   deletes or replaces a file   a descriptor of the old one
+//   gives a cold object up       nothing: the object stays for hours
 //   erases a message             a copy in memory
 //   has not written a record     its block
 //
@@ -73,6 +74,7 @@ struct snapshot_limits {
   size_t slots_per_step = 8192;
   size_t batch_bytes = 512 << 10; // or one message
   size_t erased_bytes = 16 << 20; // and one message
+  bool lists_gaps = true;         // false: it knows nothing of the sequences before `from`
 };
 
 class store_snapshot {
@@ -112,6 +114,7 @@ private:
   struct part {
     std::shared_ptr<const segment> in;
     size_t slots;                          // at the instant
+    stream_seq first;                      // likewise
     stream_seq end;                        // behind its last message
     std::shared_ptr<const gap_set> gaps{}; // if it is paged; then it has no use for slots
     index_file_ptr pages{};
@@ -123,12 +126,13 @@ private:
     std::weak_ptr<deferred_file> awaited{}; // by a batch, which may not have opened it yet
 
     bool had(size_t slot) const {
-      return in->index.live(slot) || (!removed.empty() && removed[slot]);
+      return in->index.sequence(slot) >= first
+             && (in->index.live(slot) || (!removed.empty() && removed[slot]));
     }
   };
 
   void before_remove(const segment& in, size_t slot);
-  void before_erase(const segment& in, stream_seq sequence);
+  void before_erase(const record_spot& record, stream_seq sequence);
   void before_paging(const segment& in, const index_file_ptr& pages);
   /// The job that deletes or replaces files has not run yet.
   void keep_removed_files(write_job& job);

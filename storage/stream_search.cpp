@@ -34,7 +34,10 @@ attempt<uint64_t> stream_store::size_of(stream_seq sequence) const {
 std::optional<stream_seq> stream_store::untimed_first() const {
   const stream_seq first = index_.marks.live;
   if (index_.messages() == 0 || timed_ == first) return std::nullopt;
-  if (const auto message = reader_->read(first)) {
+  if (first < index_.cold_end()) {
+    timed_ = first;
+    first_time_ = (*index_.segment_from(first))->cold->first_time;
+  } else if (const auto message = reader_->read(first)) {
     timed_ = first;
     first_time_ = message->time;
   } else if (message.error().code == errc::unavailable) {
@@ -187,9 +190,9 @@ search_result stream_store::first_at(int64_t time) const {
 }
 
 search_result stream_store::first_in(const segment& in, int64_t time) const {
-  const stream_seq end = index_.segment_end(in.index.first());
-  stream_seq low = index_.next_live(in.index.first()); // messages before it are older
-  stream_seq high = end;                               // those from here on are not
+  const stream_seq end = index_.segment_end(in.first());
+  stream_seq low = index_.next_live(in.first()); // messages before it are older
+  stream_seq high = end;                         // those from here on are not
   // The first one is tried first: what expires is at the front.
   for (stream_seq half = low; low < high; half = low + (high - low) / 2) {
     const stream_seq middle = index_.next_live(half);

@@ -8,7 +8,9 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/invariant.hpp"
 #include "protocol/subject/subject.hpp"
+#include "storage/cold/cold_object.hpp"
 #include "storage/replica/entry_recorder.hpp"
 #include "storage/store_snapshot.hpp"
 
@@ -36,6 +38,12 @@ uint64_t system_random() {
   return number;
 }
 
+std::shared_ptr<const cold_access> no_cold_store() {
+  static const auto none =
+      std::make_shared<const cold_access>(nullptr, std::make_shared<range_cache>(0));
+  return none;
+}
+
 store_options completed(store_options options) {
   const bool in_memory = options.kind == medium::memory;
   if (options.segment_bytes == 0)
@@ -52,7 +60,8 @@ stream_store::stream_store(file_system& files, store_options options)
     : files_(std::make_shared<stream_files>(stream_files{
           &files, options.directory, options.key, options.on_lost, options.synced,
           std::clamp<uint64_t>(options.group_size, 1, max_group_members), options.on_read_failure,
-          options.cache, options.on_bad_index, life_, options.opener})),
+          options.cache, options.on_bad_index, life_, options.opener,
+          options.cold ? options.cold : no_cold_store(), options.has_peers})),
       options_(completed(std::move(options))), index_(options_.kind) {}
 
 stream_store::~stream_store() {
@@ -74,7 +83,10 @@ result<std::unique_ptr<stream_store>> stream_store::open(file_system& files, sto
     std::unique_ptr<stream_store> store{new stream_store{files, options}};
     store->options_.pages = options.pages && options.kind == medium::disk;
     const auto done = store->recover(known, extent);
-    if (!done && store->pages_.failure() && attempts <= store->index_.segments.size()) continue;
+    constexpr size_t attempts_for_lists = 16; // a replica removes one bad list in each
+    if (!done && store->pages_.failure()
+        && attempts <= store->index_.segments.size() + (options.has_peers ? attempts_for_lists : 0))
+      continue;
     if (!done) return done.error();
     store->set_paging(options.pages);
     return store;
@@ -118,10 +130,12 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
     const int64_t since = known.visit ? known.earliest(index_.marks.last_time) : INT64_MAX;
     if (auto done = ids_.open(*files_, since, index_.marks.next - 1, recovery_); !done) return done;
   }
+  cold_ledger_.open(recovery_.cold);
   writer_.emplace(files_,
                   writer_options{options_.stream_id, options_.segment_bytes, options_.recent_bytes,
                                  options_.random, options_.kind, keeps_extent},
-                  index_, ids_);
+                  index_, ids_, cold_ledger_);
+  writer_->note_cold_record(recovery_.cold_record_in_last_segment);
   writer_->set_mark(recovery_.mark, recovery_.is_mark_in_last_segment);
   if (recovery_.is_last_linked) writer_->note_link();
   if (recovery_.needs_new_segment) writer_->begin_segment();
@@ -129,7 +143,9 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
   if (options_.extent == extent_rule::skip && index_.marks.next < extent.next)
     skip(extent.next - index_.marks.next, std::max(extent.last_time, index_.marks.last_time));
   reader_.emplace(*files_, pages_, *writer_);
-  if (index_.messages() == 0) return {};
+  cold_.emplace(
+      cold_keeper::parts{*files_, index_, pages_, upkeep_, cold_ledger_, *writer_, reader_});
+  if (index_.messages() == 0 || index_.marks.live < index_.cold_end()) return {};
   std::string buffer;
   const auto first = place_later(index_.marks.live)();
   if (!first && first.error().code != errc::malformed) return first.error();
@@ -142,7 +158,8 @@ result<void> stream_store::recover(const message_visitor& known, const stream_ma
 }
 
 std::function<result<void>()> stream_store::prefetch(stream_seq sequence) const {
-  auto locate = place_later(sequence);
+  if (needs_cold_store(sequence)) return prefetch_cold(sequence);
+  auto locate = place_later(sequence < index_.cold_end() ? only_pages : sequence);
   return [fetch_pages = pages_.take_misses(), locate = std::move(locate), files = files_,
           is_withheld = is_page_withheld_]() -> result<void> {
     if (is_withheld) *is_withheld = false;
@@ -226,9 +243,12 @@ void stream_store::adopt_new_pages() {
 
 /// The leader takes its entry at the end of each turn, so the caller finds room after its prefetch.
 bool stream_store::defers_removal(stream_seq sequence) const {
-  if (!recorder_ || !recorder_->is_full_of_paged_removals() || !may_be_paged(sequence))
+  if (!recorder_) return false;
+  // A follower plans the pages of local removals by the cold messages that it had before the entry.
+  const bool follows_cold = recorder_->has_cold_removal() && sequence >= index_.cold_end();
+  if (!follows_cold && (!recorder_->is_full_of_paged_removals() || !may_be_paged(sequence)))
     return false;
-  ++page_waits_;
+  pages_.yield();
   return true;
 }
 
@@ -263,6 +283,7 @@ uint64_t stream_store::size_of(size_t subject, size_t headers, size_t body) cons
 std::optional<removed> stream_store::remove_known(stream_seq sequence, std::string_view subject,
                                                   bool erase) {
   if (defers_removal(sequence)) return std::nullopt;
+  if (sequence < index_.cold_end()) return remove_cold(sequence, std::string{subject}, erase);
   const auto facts = upkeep_.prepare(sequence, subject);
   if (!facts) return std::nullopt;
   const bool needs_pages = may_be_paged(sequence) || facts->last_paged != stream_seq{};
@@ -271,8 +292,9 @@ std::optional<removed> stream_store::remove_known(stream_seq sequence, std::stri
 }
 
 void stream_store::erase_record(stream_seq sequence, const record_spot& record) {
+  ++erasures_;
   for (store_snapshot* one : snapshots_)
-    one->before_erase(*record.in, sequence);
+    one->before_erase(record, sequence);
   if (record.in->is_paged()) pages_.try_to_keep_index(*record.in);
   writer_->erase(sequence, record);
 }
@@ -329,6 +351,10 @@ attempt<removed> stream_store::remove_before(stream_seq sequence) {
   removed total;
   const stream_marks& marks = index_.marks;
   if (sequence > marks.live && sequence < marks.next && lacks_page()) return {{}, only_pages};
+  if (sequence > marks.live && sequence < index_.cold_end()) sequence = next_live(sequence);
+  if (sequence > marks.live && sequence < index_.cold_end()
+      && next_live((*index_.segment_from(sequence))->first()) < sequence)
+    return remove_cold_before(sequence);
   const std::optional<segment_rest> paged_rest = upkeep_.prepare_front(sequence);
   if (!paged_rest) return {{}, only_pages};
   if (recorder_ && sequence > marks.live) recorder_->on_remove_before(sequence, marks.next);
@@ -336,7 +362,8 @@ attempt<removed> stream_store::remove_before(stream_seq sequence) {
   const stream_seq end = std::clamp(sequence, marks.live, marks.next);
   const bool is_small =
       end - marks.live <= std::min(some_messages, index_.subjects().size() / subjects_per_read);
-  while (marks.live < end && total.messages < (is_small ? some_messages : few_messages)
+  while (marks.live < end && marks.live >= index_.cold_end()
+         && total.messages < (is_small ? some_messages : few_messages)
          && total.bytes < most_bytes_read) {
     const record_spot record = pages_.locate(marks.live).known;
     if (record.in == nullptr) break;
@@ -356,6 +383,7 @@ walk_outcome stream_store::purge_paged(purge_request& request, size_t at_most) {
   const subject_filters filters{{request.filter}};
   const uint64_t until = steps_until(index_.steps, at_most);
   segment_pass& pass = request.paged;
+  at_most = std::max<size_t>(at_most, 1);
   std::vector<stream_seq> messages;
   bool has_removed = false;
   const auto visit = [&](const visited_run& run) {
@@ -365,6 +393,15 @@ walk_outcome stream_store::purge_paged(purge_request& request, size_t at_most) {
     if (!e.needs_read && left <= request.keep) return walk_outcome::done;
     if (e.needs_read || !run.read(std::max(pass.low, index_.marks.live), pass.high, messages))
       return walk_outcome::miss;
+    if (run.is_cold()) {
+      const auto count = std::min<uint64_t>({messages.size(), left - request.keep, at_most});
+      const auto gone = remove_oldest_cold(std::span{messages}.first(count), run.subject());
+      if (!gone) return walk_outcome::miss;
+      request.total.messages += gone->messages;
+      request.total.bytes += gone->bytes;
+      index_.steps += count;
+      return count < at_most ? walk_outcome::done : walk_outcome::more;
+    }
     for (auto at = messages.begin(); at != messages.end() && left > request.keep; ++at, --left) {
       if (std::exchange(has_removed, true) && ++index_.steps >= until) return walk_outcome::more;
       const auto gone = remove_known(*at, run.subject(), false);
@@ -401,7 +438,7 @@ std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_
   if (const auto how =
           index_.has_paged_segments() ? purge_paged(request, at_most) : walk_outcome::done;
       how != walk_outcome::done)
-    return step_of(how).needs_read;
+    return step_of(how, pages_).needs_read;
   std::vector<std::string> found;
   const auto note = [&](std::string_view subject, message_index::entry e) {
     if (index_.normalize(e) && e.messages > request.keep && e.first < before)
@@ -431,8 +468,7 @@ std::optional<stream_seq> stream_store::purge(purge_request& request, size_t at_
 
 stream_seq stream_store::old_segments_end(int64_t time) const {
   for (const auto& in : index_.segments)
-    if (in->messages > 0 && in->last_time >= time)
-      return std::max(in->index.first(), index_.marks.live);
+    if (in->messages > 0 && in->last_time >= time) return std::max(in->first(), index_.marks.live);
   return index_.marks.next;
 }
 
@@ -443,7 +479,7 @@ step_result stream_store::settle(size_t at_most) {
   if (index_.is_unsettled() && lacks_page()) return {false, only_pages};
   if (const auto how = upkeep_.settle(steps_until(index_.steps, at_most));
       how != walk_outcome::done)
-    return step_of(how);
+    return step_of(how, pages_);
   index_.settle(at_most);
   if (!upkeep_.look_ahead()) return {false, only_pages};
   return {!has_settling_work()};

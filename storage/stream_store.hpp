@@ -22,6 +22,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,6 +32,7 @@
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/raft/ids.hpp"
 #include "protocol/result.hpp"
+#include "storage/cold/cold_keeper.hpp"
 #include "storage/compaction.hpp"
 #include "storage/extent_file.hpp"
 #include "storage/files/file_system.hpp"
@@ -83,6 +85,11 @@ struct store_options {
   /// With it the store's thread never waits to open a file: that is a miss. Null for files in
   /// memory, and for a thread that may wait.
   std::shared_ptr<file_opener> opener{};
+  /// For cold messages. Without it a store has them all the same, and their readers wait.
+  std::shared_ptr<const cold_access> cold{};
+  /// A peer can replace a damaged `cold.log`, so the store opens without its cold messages then.
+  /// Such a store must neither serve nor write.
+  bool has_peers = false;
 };
 
 struct store_state {
@@ -284,6 +291,12 @@ public:
   /// there that calls have missed since the last prefetch(). It fails only if the disk does, not
   /// for a removed or damaged message. May outlive the store.
   std::function<result<void>()> prefetch(stream_seq sequence) const;
+  /// Returns whether the next prefetch() of this miss waits for the cold store. Such work must not
+  /// take the threads of local reads.
+  bool needs_cold_store(stream_seq miss) const {
+    return miss >= index_.marks.live && miss < index_.cold_end()
+           && (*index_.segment_from(miss))->cold && (*index_.segment_from(miss))->cold->is_awaited;
+  }
   /// Repeats `call`, which returns its miss, until that is none. Waits for the disk.
   result<void> wait_for_reads(const std::function<std::optional<stream_seq>()>& call) const;
   /// Counts the misses of pages. Unlike that of a record, a repeated one shows no failure: while
@@ -300,6 +313,35 @@ public:
   void set_paging(bool on);
   /// Returns whether a call may miss a page, now or before the next set_paging().
   bool is_paged() const { return is_page_withheld_ || index_.has_paged_segments(); }
+
+  // Cold messages; see cold/README.md. Only for a store that pages.
+
+  /// The messages before it are cold; 0 if none has ever been.
+  stream_seq cold_end() const { return index_.cold_end(); }
+  const removed& cold_totals() const { return index_.cold_totals(); }
+  /// Returns the part of `bytes` that is on the disk.
+  uint64_t local_bytes() const { return index_.bytes() - index_.cold_totals().bytes; }
+  /// Returns the cold segments from that of the first message on.
+  std::ranges::subrange<std::deque<std::shared_ptr<segment>>::const_iterator> cold_segments() const;
+  /// Returns how far the boundary may move: over synced messages, but not over the last one.
+  stream_seq coolable_end() const;
+  /// Estimates the bytes of the local messages up to a time; at a miss too few. O(local segments).
+  attempt<uint64_t> local_bytes_until(int64_t time) const;
+  /// Returns the highest number that a row has had.
+  uint64_t last_cold_row() const { return cold_ledger_.last_row(); }
+  /// Returns the objects that no row names, until they are deleted.
+  const std::map<std::string, cold_order>& cold_orders() const { return cold_ledger_.orders(); }
+  /// Counts the erasures since the store was opened.
+  uint64_t erasures() const { return erasures_; }
+  /// Lets an uploaded object take the place of its range, or of the row with its number. Messages
+  /// may have gone since its snapshot, at which erasures() was `erasures_then`. Returns the miss.
+  /// On a leader this has to be an entry of its own. Errors as for apply_cold().
+  result<std::optional<stream_seq>> store_cold(const built_object& object, uint64_t erasures_then);
+  /// Applies a change, or returns the miss and changes nothing. Errors: `malformed`; `io_failed` if
+  /// it does not fit the store's messages.
+  result<std::optional<stream_seq>> apply_cold(const cold_change& change);
+  /// Removes all messages of a cold segment without its object, or returns the miss.
+  [[nodiscard]] std::optional<stream_seq> drop_cold(uint64_t row);
 
   // Writing.
 
@@ -332,11 +374,26 @@ public:
   /// The last entry that has changed the store.
   raft::log_position mark() const { return writer_->mark(); }
   /// The next job stores the mark together with the changes.
-  void set_mark(raft::log_position at) { writer_->set_mark(at); }
+  void set_mark(raft::log_position at) {
+    writer_->set_mark(at);
+    cold_ledger_.on_mark(at.index);
+  }
   /// The same with another `last_time`: a transfer does not know the times of removed messages.
   void set_mark(raft::log_position at, int64_t last_time) {
     index_.marks.last_time = last_time;
     set_mark(at);
+  }
+
+  const cold_ledger& cold_log() const { return cold_ledger_; }
+  /// Returns the cold part as cold/cold_state.hpp takes it. O(rows + orders).
+  cold_record cold_state() const { return cold_ledger_.state(index_); }
+  /// Returns the segment of the row with this number; null if there is none.
+  const segment* cold_segment(uint64_t row) const { return index_.cold_segment(row); }
+  /// Returns the start of a cold sequence's row, and any other sequence as it is. The removal of
+  /// all messages before the result needs no object.
+  stream_seq row_start(stream_seq sequence) const {
+    if (sequence >= index_.cold_end()) return sequence;
+    return std::min(sequence, (*index_.segment_from(sequence))->first());
   }
 
   /// Returns whether segments of so many bytes would end only when they are full, and stay as they
@@ -393,6 +450,14 @@ private:
   std::optional<removed> remove_known(stream_seq sequence, std::string_view subject, bool erase);
   removed remove_unrecorded(stream_seq sequence, std::string_view subject,
                             const removal_facts& facts, bool erase);
+  /// Applies a removal that this store has just described, and which therefore cannot miss.
+  void apply_own(cold_removed change);
+  std::optional<removed> remove_cold(stream_seq sequence, std::string subject, bool erase);
+  /// Removes the first messages of a subject, which are in one segment. Returns nothing at a miss.
+  std::optional<removed> remove_oldest_cold(std::span<const stream_seq> messages,
+                                            std::string_view subject);
+  attempt<removed> remove_cold_before(stream_seq sequence);
+  std::function<result<void>()> prefetch_cold(stream_seq sequence) const;
   void erase_record(stream_seq sequence, const record_spot& record);
   walk_outcome purge_paged(purge_request& request, size_t at_most);
   bool is_paged(stream_seq sequence) const {
@@ -432,8 +497,11 @@ private:
   std::weak_ptr<compaction> compaction_; // until compacted()
   bool has_copied_ = false;              // that compaction was a copy
   stream_ids ids_;
+  cold_ledger cold_ledger_{files_};
   std::optional<stream_writer> writer_;
   mutable std::optional<stream_reader> reader_;
+  std::optional<cold_keeper> cold_;
+  uint64_t erasures_ = 0;
   recovery_report recovery_;
   store_observer* observer_ = nullptr;
   entry_recorder* recorder_ = nullptr;

@@ -93,6 +93,8 @@ result<void> write_job::write(const write_step& step) {
 }
 
 result<void> write_job::write() {
+  if (cold_)
+    if (auto done = cold_->run(*files_); !done) return done;
   if (saved_ids_ && saved_ids_->is_first)
     if (auto done = id_files_->create(); !done) return done;
   for (const write_step& step : writes_)

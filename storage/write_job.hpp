@@ -20,6 +20,7 @@
 
 #include "protocol/jetstream/sequence.hpp"
 #include "protocol/result.hpp"
+#include "storage/cold/cold_log.hpp"
 #include "storage/extent_file.hpp"
 #include "storage/files/file_system.hpp"
 #include "storage/files/shared_file.hpp"
@@ -99,6 +100,7 @@ private:
 
   std::shared_ptr<const stream_files> files_;
   journal* journal_ = nullptr;
+  std::optional<cold_writes> cold_;
   std::vector<write_step> writes_;
   std::vector<std::shared_ptr<shared_file>> syncs_;
   bool sync_directory_ = false;

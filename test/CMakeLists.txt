@@ -169,6 +169,11 @@ target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
 target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_compile_options(troupe_test_main PRIVATE ${TROUPE_TEST_OPTIONS})
 
+# For wire.cold_s3 and wire.cold_seaweed.
+add_executable(s3_contract s3_contract.cpp)
+target_compile_options(s3_contract PRIVATE ${TROUPE_TEST_OPTIONS})
+target_link_libraries(s3_contract PRIVATE troupe_actors troupe_test_main)
+
 troupe_unit_tests(actors BY_PREFIX PRELUDE LINKS troupe_actors)
 troupe_unit_tests(http PRELUDE LINKS troupe_http)
 if(TROUPE_SANITIZE MATCHES "thread")

@@ -13,17 +13,11 @@ namespace {
 
 enum class client_proof : uint8_t { in_header, in_body };
 
-std::string form_encoded(std::string_view text) {
-  return percent_encoded(text, [](char c) {
-    return !is_letter(c) && !is_digit(c) && std::string_view("-._~").find(c) == std::string::npos;
-  });
-}
-
 /// Adds the client's id and secret to the header or to the body. Okta refuses a request with both.
 http_question with_client(http_question question, const config::monitoring_options& client,
                           client_proof proof) {
-  const std::string id = form_encoded(client.client_id);
-  const std::string secret = form_encoded(client.client_secret);
+  const std::string id = query_escaped(client.client_id);
+  const std::string secret = query_escaped(client.client_secret);
   if (secret.empty()) question.body += "&client_id=" + id;
   else if (proof == client_proof::in_body)
     question.body += "&client_id=" + id + "&client_secret=" + secret;
@@ -63,9 +57,9 @@ result<provider_tokens> redeem_code(const config::issuer_options& issuer,
   question->url = endpoints.token;
   question->headers = {{"Content-Type", "application/x-www-form-urlencoded"},
                        {"Accept", "application/json"}};
-  question->body = "grant_type=authorization_code&code=" + form_encoded(given.code)
-                   + "&code_verifier=" + form_encoded(given.verifier)
-                   + "&redirect_uri=" + form_encoded(given.redirect_uri);
+  question->body = "grant_type=authorization_code&code=" + query_escaped(given.code)
+                   + "&code_verifier=" + query_escaped(given.verifier)
+                   + "&redirect_uri=" + query_escaped(given.redirect_uri);
   // A client is registered for one of the two ways, and discovery does not tell which.
   auto answer = http_fetch(with_client(*question, client, client_proof::in_header), stop);
   if (answer && !client.client_secret.empty() && refuses_client(*answer))

@@ -20,6 +20,7 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/system_error.hpp"
+#include "protocol/text.hpp"
 #include "storage/files/thread_progress.hpp"
 
 namespace troupe {
@@ -191,11 +192,12 @@ private:
     set(CURLOPT_USERAGENT, ("troupe/" + std::string(config::own_version)).c_str());
     set(CURLOPT_FORBID_REUSE, question_.kept ? 0L : 1L);
     if (!url_.login.empty()) set(CURLOPT_USERPWD, url_.login.c_str());
-    if (question_.method == "POST") {
-      set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(question_.body.size()));
-      set(CURLOPT_POSTFIELDS, question_.body.data());
-    }
-    append(headers_, "Expect:");  // no asking beforehand
+    if (question_.method == "POST") set_body(question_.body);
+    if (question_.method == "PUT") set_body(question_.upload);
+    if (question_.method == "PUT" || question_.method == "DELETE") set(CURLOPT_CUSTOMREQUEST, question_.method.c_str());
+    // libcurl 7.88 would sign a header that is switched off.
+    if (question_.signer) set_signer(*question_.signer);
+    else append(headers_, "Expect:");  // no asking beforehand
     if (!question_.kept) append(headers_, "Connection: close");
     for (const auto& [name, value] : question_.headers) append(headers_, name + ": " + value);
     set(CURLOPT_HTTPHEADER, headers_);
@@ -204,6 +206,17 @@ private:
     set(CURLOPT_HEADERDATA, this);
     set(CURLOPT_WRITEFUNCTION, &exchange::on_body);
     set(CURLOPT_WRITEDATA, this);
+  }
+
+  void set_body(std::string_view body) {
+    set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
+    set(CURLOPT_POSTFIELDS, body.empty() ? "" : body.data());  // with null it would read the standard input
+  }
+
+  void set_signer(const s3_signer& signer) {
+    set(CURLOPT_AWS_SIGV4, ("aws:amz:" + signer.region + ":s3").c_str());
+    set(CURLOPT_USERNAME, signer.access_key.c_str());
+    set(CURLOPT_PASSWORD, signer.secret_key.c_str());
   }
 
   /// A proxy that speaks TLS is held to the same.
@@ -246,6 +259,8 @@ private:
     me.too_large_ = me.header_bytes_ > max_header_bytes;
     const std::string_view line(data, size);
     if (line.starts_with("HTTP/")) me.take_reason(line);
+    else if (const size_t colon = line.find(':'); colon != std::string_view::npos && !me.too_large_)
+      me.answer_.headers.emplace_back(line.substr(0, colon), trim(line.substr(colon + 1), " \t\r\n"));
     return me.too_large_ ? 0 : size;
   }
 
@@ -254,6 +269,7 @@ private:
     const size_t status = std::min(line.find(' '), line.size());
     const size_t reason = std::min(line.find(' ', status + 1), line.size());
     answer_.reason = one_line(line.substr(reason));
+    answer_.headers.clear();  // of an interim answer
   }
 
   static size_t on_body(char* data, size_t, size_t size, void* self) {
@@ -328,10 +344,16 @@ result<http_url> redirected(const http_url& from, const std::string& to) {
 
 } // namespace
 
+std::string_view http_answer::header(std::string_view name) const {
+  for (const auto& [own, value] : headers)
+    if (same_ignoring_case(own, name)) return value;
+  return {};
+}
+
 result<http_answer> http_fetch(http_question question, const std::stop_token& stop) {
   const leaves_no_tls_errors at_end;
   const auto deadline = steady::now() + question.timeout;
-  const std::string verb = question.method == "POST" ? "Post " : "Get ";
+  const std::string verb = question.method.substr(0, 1) + lower_case(question.method.substr(1)) + " ";
   std::string shown = redacted_url(question.url);
   const auto failed = [&](const error& e) {
     return error{e.code, verb + go_quote(shown) + ": " + e.context};

@@ -14,7 +14,7 @@ curl_multi kept_connections::take() {
 
 void kept_connections::keep(curl_multi connection) {
   std::lock_guard lock(mutex_);
-  if (idle_.size() >= most_idle) return;
+  if (idle_.size() >= max_idle_) return;
   idle_until_ = std::chrono::steady_clock::now() + idle_time_;
   closer_.run_within(idle_time_);
   idle_.push_back(std::move(connection));

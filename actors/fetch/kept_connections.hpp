@@ -25,9 +25,9 @@ using curl_multi = std::unique_ptr<CURLM, curl_multi_cleanup>;
 
 class kept_connections {
 public:
-  static constexpr size_t most_idle = 2;
-  explicit kept_connections(std::chrono::milliseconds idle_time = std::chrono::seconds(30))
-      : idle_time_(idle_time) {}
+  explicit kept_connections(std::chrono::milliseconds idle_time = std::chrono::seconds(30),
+                            size_t max_idle = 2)
+      : idle_time_(idle_time), max_idle_(max_idle) {}
 
   /// nullptr: none is open.
   curl_multi take();
@@ -38,6 +38,7 @@ private:
   timed_task::pause close_if_idle();
 
   const std::chrono::milliseconds idle_time_;
+  const size_t max_idle_;
   std::mutex mutex_; // of what follows
   std::vector<curl_multi> idle_;
   std::chrono::steady_clock::time_point idle_until_;

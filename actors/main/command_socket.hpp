@@ -27,6 +27,9 @@ inline constexpr std::string_view all_streams_argument = "*";
 /// Its argument is the account, a NUL and the client id.
 inline constexpr std::string_view delete_session_command = "delete the session";
 
+/// Its argument is the verb of `troupe cold`, a NUL and the target.
+inline constexpr std::string_view cold_store_command = "work on the cold store";
+
 class command_listener {
 public:
   struct command {

@@ -68,6 +68,9 @@ result<std::string> request_order(const operator_command& command, pid_t pid) {
     const std::string kind = command.hang ? "hang" : command.release ? "release" : command.verb;
     return request_command("fail", pid, command.timeout, kind + '\0' + command.actor);
   }
+  if (command.name == "cold")
+    return request_command(std::string(cold_store_command), pid, command.timeout,
+                           command.verb + '\0' + (command.all ? "*" : command.stream));
   if (command.name == "mqtt")
     return request_command(std::string(delete_session_command), pid, command.timeout,
                            command.account + '\0' + command.client_id);

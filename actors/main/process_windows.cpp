@@ -227,6 +227,12 @@ void process_windows::start_background() {
        {std::string(delete_session_command), remove, true, account_and_client_id_max}};
   const command_listener::command fail{"fail", fail_one, true};
   if (!are_actor_failures_allowed() || !faults_.start({fail})) all.push_back(fail);
+  const auto order_cold = [this](const std::string& words) {
+    const size_t end = std::min(words.find('\0'), words.size());
+    return node_.order_cold(words.substr(0, end), words.substr(std::min(end + 1, words.size())));
+  };
+  const command_listener::command cold{std::string(cold_store_command), order_cold, true};
+  if (!node_.options()->cold || !cold_.start({cold})) all.push_back(cold);
   const auto listening = commands_.start(std::move(all));
   if (!listening)
     log::warn("`troupe reload` cannot reach this server, use --signal reload: {}", listening.error().context);
@@ -236,6 +242,7 @@ void process_windows::start_background() {
 void process_windows::close_monitor() {
   commands_.stop(); // without the lock, which a reload takes
   faults_.stop();
+  cold_.stop();
   surveys_.stop();
   std::lock_guard lock(mutex_);
   closed_ = true;

@@ -70,6 +70,7 @@ private:
   bool closed_ = false;
   command_listener commands_; // the main thread's, as the next two
   command_listener faults_;   // `troupe fail`, which must be able to release a command that hangs
+  command_listener cold_;     // `troupe cold`, which must not hold up a reload
   timed_task surveys_{"survey", [this] { return survey(); }};
 };
 

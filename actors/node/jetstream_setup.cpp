@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "actors/auth/operator_accounts.hpp"
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/manager/manager.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
@@ -18,6 +19,7 @@
 #include "actors/jetstream/meta/meta_actor.hpp"
 #include "actors/jetstream/meta/remote_streams.hpp"
 #include "actors/jetstream/migrate/migration_node.hpp"
+#include "actors/jetstream/operator/cold_commands.hpp"
 #include "actors/jetstream/operator/operator_bus.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/logger.hpp"
@@ -159,8 +161,11 @@ make_cluster_tools(const jetstream_service::environment& env,
            | (is_disk_full() || usage->disk.is_exceeded() ? 4U : 0U)
            | (usage->memory.is_exceeded() ? 8U : 0U);
   };
-  network.check_reluctance = [own = std::move(network.check_reluctance), cut_off = tools->cut_off] {
-    return own() | cut_off->advance(steady_now()) << 16U;
+  network.check_reluctance = [own = std::move(network.check_reluctance), cut_off = tools->cut_off,
+                              weak = std::weak_ptr(tools)] {
+    const auto cluster = weak.lock();
+    return own() | (cluster && cluster->lacks_cold_claim ? 16U : 0U)
+           | cut_off->advance(steady_now()) << 16U;
   };
   network.on_silent = [context = env.context](const auto& all) {
     context->roster.tell_silent(all);
@@ -181,6 +186,7 @@ make_stream_tools(const config::server_options& options, const jetstream_service
   owner->second = storage;
   jetstream::stream_tools& tools = owner->first;
   tools.cluster = std::move(cluster);
+  tools.cold = storage->cold;
   tools.commits = storage->commits.get();
   tools.readers = &storage->readers;
   tools.compactors = &storage->compactors;
@@ -295,22 +301,26 @@ auto weak_sender(const Handle& actor) {
   };
 }
 
-/// Waits for it, since its last refusals need the gates.
-void end_meta_actor(const caf::actor_addr& address) {
-  const auto meta = caf::actor_cast<jetstream::meta_handle>(address);
-  if (!meta) return;
+/// Waits for the actor, since the meta actor's last refusals need the gates.
+template <class Handle, class Finish>
+void end_actor(const caf::actor_addr& address, Finish finish) {
+  const auto actor = caf::actor_cast<Handle>(address);
+  if (!actor) return;
   const auto promise = std::make_shared<std::promise<void>>();
   const std::future<void> ended = promise->get_future();
-  meta->attach_functor([promise] { promise->set_value(); });
-  caf::anon_send(meta, jetstream::finish_meta{});
+  actor->attach_functor([promise] { promise->set_value(); });
+  caf::anon_send(actor, finish);
   yield_until([&] { return ended.wait_for(std::chrono::seconds(0)) == std::future_status::ready; });
   ended.wait_for(std::chrono::seconds(5));
 }
 
 jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
                                      jetstream::manager_parts& parts,
-                                     std::shared_ptr<jetstream::meta_board> board) {
+                                     std::shared_ptr<jetstream::meta_board> board,
+                                     const jetstream::cold_handle& cold) {
   jetstream::meta_setup setup;
+  setup.cold = parts.storage->cold;
+  if (cold) setup.to_cold = weak_sender(cold);
   setup.tools = parts.tools->cluster;
   setup.front = parts.front;
   setup.local = parts.catalog;
@@ -324,8 +334,21 @@ jetstream::meta_handle spawn_meta_of(const jetstream_service::environment& env,
   parts.front->connect_router(weak_sender(meta));
   parts.to_meta = weak_sender(meta);
   parts.on_unlisted = [send = weak_sender(meta)] { send(jetstream::stream_unlisted{}); };
-  parts.on_streams_closed = [address = meta.address()] { end_meta_actor(address); };
+  parts.on_streams_closed = [address = meta.address()] {
+    end_actor<jetstream::meta_handle>(address, jetstream::finish_meta{});
+  };
   return meta;
+}
+
+void start_cold_actor(const jetstream::cold_handle& cold, jetstream::manager_parts& parts,
+                      const jetstream::meta_handle& meta) {
+  jetstream::start_cold setup{parts.storage->cold, parts.storage->claims, {}};
+  if (meta) setup.to_meta = weak_sender(meta);
+  caf::anon_send(cold, std::move(setup));
+  parts.on_streams_closed = [address = cold.address(), then = std::move(parts.on_streams_closed)] {
+    end_actor<jetstream::cold_handle>(address, jetstream::finish_cold{});
+    if (then) then();
+  };
 }
 
 template <class Order>
@@ -359,6 +382,7 @@ struct jetstream_service::engine {
   operator_tools tools;
   jetstream::manager_handle manager;
   jetstream::meta_handle meta; // null: the node cannot join a JetStream cluster
+  jetstream::cold_handle cold; // null: it has no `cold_storage`
   std::shared_ptr<jetstream::meta_board> board = std::make_shared<jetstream::meta_board>();
   std::string directory; // of the files, one level below store_dir
   bool is_temporary = false;
@@ -413,7 +437,10 @@ void jetstream_service::switch_on(std::shared_ptr<node_storage> storage, node_ph
   made->is_temporary = storage->place.is_temporary;
   made->parts = make_manager_parts(env_, std::move(storage));
   made->tools = plug_in_tools(env_, made->parts);
-  if (made->parts.tools->cluster) made->meta = spawn_meta_of(env_, made->parts, made->board);
+  if (made->parts.storage->cold) made->cold = jetstream::spawn_cold(env_.drivers->at(0));
+  if (made->parts.tools->cluster)
+    made->meta = spawn_meta_of(env_, made->parts, made->board, made->cold);
+  if (made->cold) start_cold_actor(made->cold, made->parts, made->meta);
   made->manager = jetstream::start_manager(made->parts, env_.context, phase);
   if (phase == node_phase::running)
     order_manager(*env_.system, made->manager, jetstream::policy_changed{}, caf::infinite);
@@ -495,6 +522,14 @@ bool jetstream_service::order_cluster(jetstream::operator_order order) const {
   if (!now || !now->meta || now->finishing) return false;
   caf::anon_send(now->meta, std::move(order));
   return true;
+}
+
+result<std::string> jetstream_service::order_cold(const std::string& verb,
+                                                  const std::string& target) const {
+  const auto now = running();
+  if (!now || !now->cold || now->finishing)
+    return error{errc::unavailable, "the server has no jetstream.cold_storage"};
+  return run_cold_command(now->parts, now->manager, now->cold, verb, target);
 }
 
 std::shared_ptr<jetstream::migration_node> jetstream_service::migration() const {

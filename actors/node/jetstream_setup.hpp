@@ -64,6 +64,8 @@ public:
   bool found_cluster() const;
   /// False: the node is in no JetStream cluster.
   bool order_cluster(jetstream::operator_order order) const;
+  /// Runs a command of `troupe cold`, and waits for it. See jetstream/operator/cold_commands.hpp.
+  result<std::string> order_cold(const std::string& verb, const std::string& target) const;
   /// nullptr: the node is in no JetStream cluster.
   std::shared_ptr<jetstream::migration_node> migration() const;
   /// nullptr without JetStream.

@@ -77,6 +77,8 @@ public:
   /// Waits for the outcome, which takes seconds.
   result<std::string> order_cluster(jetstream::operator_order::verb what,
                                     const std::string& stream) const;
+  /// Runs a command of `troupe cold`, which may take minutes.
+  result<std::string> order_cold(const std::string& verb, const std::string& target) const;
   /// Any thread.
   const reload_record& reloads() const;
   /// Refused because their accounts are not pinned.

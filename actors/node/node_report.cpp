@@ -9,6 +9,7 @@
 #include "actors/jetstream/operator/operator_bus.hpp"
 #include "actors/node/node_inside.hpp"
 #include "actors/session/ask_slices.hpp"
+#include "actors/workers/awaited_answer.hpp"
 
 namespace troupe {
 
@@ -66,20 +67,14 @@ result<std::string> node::found_cluster() const {
 result<std::string> node::order_cluster(jetstream::operator_order::verb what,
                                         const std::string& stream) const {
   constexpr std::chrono::seconds patience{28};
-  auto promise = std::make_shared<std::promise<result<std::string>>>();
-  auto outcome = promise->get_future();
-  auto done = [promise = std::move(promise)](result<std::string> how) {
-    promise->set_value(std::move(how));
-  };
-  if (!p_->jetstream->order_cluster({what, stream, std::move(done)}))
+  awaited_answer<std::string> outcome;
+  if (!p_->jetstream->order_cluster({what, stream, outcome.reply()}))
     return error{errc::unavailable, "the server is in no JetStream cluster"};
-  if (outcome.wait_for(patience) != std::future_status::ready)
-    return error{errc::io_failed, "the command has not ended in time: see the server's log"};
-  try {
-    return outcome.get();
-  } catch (const std::future_error&) {
-    return error{errc::io_failed, "JetStream has stopped before the command ended"};
-  }
+  return outcome.get(patience);
+}
+
+result<std::string> node::order_cold(const std::string& verb, const std::string& target) const {
+  return p_->jetstream->order_cold(verb, target);
 }
 
 std::shared_ptr<jetstream::migration_node> node::migration() const {

@@ -288,6 +288,7 @@ result<void> check_jetstream(const server_options& before, const server_options&
   const std::pair<const char*, bool> fixed[] = {
     {"scrub_interval", a.scrub_interval != b.scrub_interval},
     {"index_cache", a.index_cache != b.index_cache},
+    {"cold_storage", before.cold != after.cold},
     {"sync_interval", a.sync_interval != b.sync_interval},
     {"extension_hint", a.extension != b.extension},
     {"strict", a.strict != b.strict},

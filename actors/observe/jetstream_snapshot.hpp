@@ -67,6 +67,7 @@ struct jetstream_account_snapshot {
   std::uint64_t consumers_left_out = 0; // of the streams that are left out
 };
 
+struct cold_snapshot;
 struct replication_snapshot;
 struct store_snapshot;
 
@@ -82,6 +83,7 @@ struct jetstream_snapshot {
   std::optional<meta_snapshot> meta;           // nothing: the node cannot join a JetStream cluster
   std::shared_ptr<const store_snapshot> store; // from the depth `statuses` on
   std::shared_ptr<const replication_snapshot> replication; // with `meta`
+  std::shared_ptr<const cold_snapshot> cold{};             // nullptr: no `cold_storage`
   std::chrono::nanoseconds uptime{};
   /// The number of stored streams of each account that is unknown or has no JetStream.
   std::map<std::string, std::size_t> closed_streams{};

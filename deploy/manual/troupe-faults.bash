@@ -16,7 +16,7 @@ _troupe_faults() {
     --seed) how=() ;;
     --for) how=() ;;
     *)
-      how=(-f -W 'actor-budgets actor-restarts disk-errors full-disk gateways hanging-disk jepsen-bit-flips jepsen-crash jepsen-cut-files jepsen-membership jepsen-power-cut jepsen-snapshots jepsen-split-brain lazy-power-cut leaf-node objects old-store one-way-silence scaling silent-machine slow-disk slow-route wiped-disk wrong-clock')
+      how=(-f -W 'actor-budgets actor-restarts cold-outage disk-errors full-disk gateways hanging-disk jepsen-bit-flips jepsen-crash jepsen-cut-files jepsen-membership jepsen-power-cut jepsen-snapshots jepsen-split-brain lazy-power-cut leaf-node objects old-store one-way-silence scaling silent-machine slow-disk slow-route wiped-disk wrong-clock')
       [[ $cur != -* ]] || how=(-W '-h --help --server --jetstream --out --html --dir --random --seed --for')
       ;;
   esac

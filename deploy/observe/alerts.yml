@@ -66,6 +66,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A stream has lost state of its consumers to damage on the disk"
           runbook_url: docs/troubleshooting.md#consumers_damaged
+      - alert: TroupeColdObjectBad
+        expr: troupe_problems{kind="cold_object_bad"} > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream cannot read cold messages"
+          runbook_url: docs/troubleshooting.md#cold_object_bad
       - alert: TroupeStreamQuarantined
         expr: troupe_problems{kind="stream_quarantined"} > 0
         for: 0m
@@ -367,6 +374,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Streams are stored in a temporary folder"
           runbook_url: docs/troubleshooting.md#temporary_store
+      - alert: TroupeColdStoreFailed
+        expr: troupe_problems{kind="cold_store_failed"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The cold store fails"
+          runbook_url: docs/troubleshooting.md#cold_store_failed
+      - alert: TroupeColdClaim
+        expr: troupe_problems{kind="cold_claim"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The cold store lacks this cluster's claim, or has a foreign one"
+          runbook_url: docs/troubleshooting.md#cold_claim
+      - alert: TroupeColdUploadBlocked
+        expr: troupe_problems{kind="cold_upload_blocked"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A stream cannot upload its old messages"
+          runbook_url: docs/troubleshooting.md#cold_upload_blocked
+      - alert: TroupeColdVersions
+        expr: troupe_problems{kind="cold_versions"} > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The cold store keeps deleted objects"
+          runbook_url: docs/troubleshooting.md#cold_versions
       - alert: TroupeStorageLow
         expr: troupe_problems{kind="storage_low"} > 0
         for: 1m

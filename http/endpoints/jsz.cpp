@@ -1,6 +1,7 @@
 #include "http/endpoints/jsz.hpp"
 
 #include "http/render.hpp"
+#include "http/status/cold_status.hpp"
 
 #include <fmt/core.h>
 
@@ -143,6 +144,22 @@ void write_stream_totals(json_writer& w, const jsz_options& options,
   w.member("bytes", bytes);
 }
 
+void write_cold_storage(json_writer& w, const jsz_options& options,
+                        const observe::cold_snapshot& cold) {
+  w.key("cold_storage");
+  w.begin_object();
+  write_cold_store(w, cold);
+  if (options.streams) {
+    w.key("streams");
+    w.begin_array();
+    for (const observe::cold_stream_snapshot& stream : cold.streams)
+      if (options.account.empty() || stream.account == options.account)
+        write_cold_stream(w, stream);
+    w.end_array();
+  }
+  w.end_object();
+}
+
 void write_disabled_config(json_writer& w) {
   w.member("disabled", true);
   w.key("config");
@@ -176,6 +193,7 @@ result<std::string> render_jsz(jsz_options options, const jetstream_snapshot* al
     }
     write_stream_totals(w, options, shown);
     write_meta_cluster(w, "meta_cluster", shown);
+    if (shown.cold) write_cold_storage(w, options, *shown.cold);
     if (const auto accounts = detailed_accounts(options, shown.accounts); !accounts.empty()) {
       w.key("account_details");
       w.begin_array();

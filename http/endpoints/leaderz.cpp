@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "http/endpoints/historyz.hpp"
+#include "http/status/cold_status.hpp"
 #include "http/status/statusz.hpp"
 
 namespace troupe::http {
@@ -21,6 +22,16 @@ std::vector<const problem*> problems_about(const leader_question& question,
         && (question.consumer.empty() || p.consumer == question.consumer))
       out.push_back(&p);
   return out;
+}
+
+void write_cold_part(json_writer& w, const leader_question& question,
+                     const observe::cold_snapshot& cold) {
+  const auto found = std::ranges::find_if(cold.streams, [&](const auto& one) {
+    return one.account == question.account && one.stream == question.stream;
+  });
+  if (found == cold.streams.end()) return;
+  w.key("cold");
+  write_cold_stream(w, *found);
 }
 
 } // namespace
@@ -112,6 +123,7 @@ std::string answer_leaderz(const leader_question& question, const observe::jetst
     for (const problem* p : problems)
       write_problem(w, *p, status.evidence.at);
     w.end_array();
+    if (all.cold && question.consumer.empty()) write_cold_part(w, question, *all.cold);
     if (runs && question.consumer.empty())
       write_stream_page(w, *stream, history.samples_of({question.account, question.stream}));
     else if (runs)

@@ -10,6 +10,7 @@
 
 #include "actors/observe/store_snapshot.hpp"
 #include "http/endpoints/raft_metrics.hpp"
+#include "http/status/cold_status.hpp"
 
 namespace troupe::http {
 namespace {
@@ -64,7 +65,7 @@ void write_jetstream_totals(metrics_writer& w, const observe::jetstream_snapshot
     w.sample({{"storage", "file"}}, file);
   };
   by_storage("troupe_jetstream_used_bytes", "Size of all streams.", all.memory, all.storage);
-  by_storage("troupe_jetstream_reserved_bytes", "Sum of the streams' max_bytes.",
+  by_storage("troupe_jetstream_reserved_bytes", "Sum of the streams' reservations.",
              all.reserved_memory, all.reserved_storage);
   by_storage("troupe_jetstream_max_bytes", "Limit of all streams together.", all.options.max_memory,
              all.options.max_storage);
@@ -131,6 +132,7 @@ void write_job_metrics(metrics_writer& w, std::span<const job_series> all) {
 void write_jetstream_metrics(metrics_writer& w, const observe::jetstream_snapshot& all) {
   write_jetstream_totals(w, all);
   if (all.store) write_store_metrics(w, *all.store);
+  if (all.cold) write_cold_metrics(w, *all.cold);
   write_raft_metrics(w, all);
   std::vector<std::pair<std::string_view, const stream_info*>> streams;
   std::vector<std::pair<std::string_view, const consumer_info*>> consumers;

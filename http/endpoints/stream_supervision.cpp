@@ -1,5 +1,6 @@
 #include "http/endpoints/stream_supervision.hpp"
 
+#include "actors/observe/cold_snapshot.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/jetstream/api_error.hpp"
 
@@ -156,6 +157,15 @@ observe::actor_snapshot stream_actors(const observe::jetstream_snapshot& all) {
   }
   if (all.is_clustered())
     manager.children.emplace_back(actor_of_meta(*all.meta)).uptime = all.uptime;
+  if (all.cold) {
+    observe::actor_snapshot& cold = manager.children.emplace_back();
+    cold.kind = "cold";
+    cold.name = "claims of the cold store";
+    cold.state = "running";
+    cold.restarts = all.cold->actor_restarts;
+    cold.last_error = all.cold->actor_error;
+    cold.uptime = all.uptime;
+  }
   return manager;
 }
 

@@ -24,6 +24,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
      "that clears this problem."},
     {"consumers_damaged", "critical", "",
      "Check the disk, and create missing consumers again. Deleting the copy clears this problem."},
+    {"cold_object_bad", "critical", "",
+     "Put the object back from a copy, a version or the archive: its readers wait until then. To "
+     "accept the loss, see `troupe cold drop --help`."},
     {"stream_quarantined", "critical", "",
      "The log of that start has the cause. Repair the folder and move it back, or restore the "
      "stream from a backup. Taking the folder out of the quarantine clears this problem."},
@@ -148,6 +151,17 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"temporary_store", "warning", "",
      "Save the streams with `troupe backup`, set `store_dir` to a lasting folder or volume, "
      "restart, and run `troupe restore`."},
+    {"cold_store_failed", "warning", "",
+     "Remove the cause; the server retries by itself. Until then readers of cold messages wait, "
+     "and new messages fill the local disks."},
+    {"cold_claim", "warning", "",
+     "Check that all servers have the same `url` and `key`, that a share is mounted, and that no "
+     "copy of this cluster runs. Only then see `troupe cold claim --help`."},
+    {"cold_upload_blocked", "warning", "",
+     "Remove the cause before the local disks are full. No message is dropped meanwhile."},
+    {"cold_versions", "warning", "",
+     "Add a lifecycle rule that expires noncurrent versions. Without one, deleted and erased "
+     "messages stay in the bucket."},
     {"storage_low", "warning", "",
      "Give the largest streams `max_bytes` or `max_age`, or add space."},
     {"disk_slow", "warning", "",

@@ -144,6 +144,10 @@ std::string jetstream_text(json_value js) {
                     leader.empty() ? "no meta leader" : "the meta leader is " + leader);
     out += level_text(js);
   }
+  if (const json_value cold = js["cold_storage"]; cold.exists())
+    out += fmt::format("Cold       {} in {}; {} are local, {} wait for their upload\n",
+                       bytes_at(cold, "/cold_bytes"), printable_at(cold, "/url"),
+                       bytes_at(cold, "/local_bytes"), bytes_at(cold, "/backlog_bytes"));
   const std::string interval = printable_at(js, "/sync_interval");
   const std::string time = printable_at(js, "/sync_time");
   if (interval.empty()) return out; // an older server

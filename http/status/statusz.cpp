@@ -10,6 +10,7 @@
 #include "http/render.hpp"
 #include "http/status/backup_status.hpp"
 #include "http/status/cluster_status.hpp"
+#include "http/status/cold_status.hpp"
 #include "http/status/dashboard_address.hpp"
 #include "http/status/migration_status.hpp"
 #include "protocol/json/value.hpp"
@@ -168,6 +169,12 @@ void write_status_figures(json_writer& w, const statusz_view& view) {
   if (evidence.process.syncs.all.count > 0)
     w.member("sync_time", format_span(evidence.process.syncs.usual_time()));
   if (evidence.catch_up.streams > 0) write_catch_up(w, evidence.catch_up);
+  if (view.jetstream->cold) {
+    w.key("cold_storage");
+    w.begin_object();
+    write_cold_store(w, *view.jetstream->cold);
+    w.end_object();
+  }
   if (view.jetstream->is_clustered()) write_status_meta(w, *view.jetstream->meta);
   w.end_object();
 }

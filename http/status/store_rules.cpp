@@ -8,6 +8,7 @@
 
 #include "actors/observe/store_snapshot.hpp"
 #include "actors/observe/units.hpp"
+#include "http/status/cold_status.hpp"
 #include "protocol/client/go_quote.hpp"
 
 namespace troupe::http {
@@ -106,6 +107,7 @@ void find_store_problems(const survey& node, std::vector<finding>& found) {
   if (!node.jetstream) return;
   if (node.jetstream->options.sync_interval.count() == 0) check_syncs(node.process.syncs, found);
   check_temporary_store(*node.jetstream, found);
+  if (node.jetstream->cold) find_cold_problems(*node.jetstream->cold, found);
   if (!node.jetstream->store) return;
   const observe::store_snapshot& store = *node.jetstream->store;
   for (const observe::stream_loss& loss : store.losses)

@@ -18,6 +18,8 @@ import { codeOf, send, textOf } from "./session.js";
  * @typedef {{name: string, release?: string, level?: number, up: boolean}} Member
  * @typedef {{level: number, members: Member[],
  *   upgrade?: {level: number, enables: string[], obstacle?: string}}} Releases
+ * @typedef {{local_bytes: number, cold_bytes: number, cold_messages: number, objects: number, object_bytes: number, unused_objects: number,
+ *   backlog_bytes: number}} Cold
  * @typedef {{last_good?: string, age?: string}} GoodRun
  * @typedef {GoodRun & {server?: string, failed_on: string[],
  *   directories: (GoodRun & {directory: string, account?: string, stream?: string, state: string})[]}} Backups
@@ -27,7 +29,7 @@ import { codeOf, send, textOf } from "./session.js";
  *   stale_connections: number, descriptors: number, max_descriptors: number, problems: Problem[], resolved: Problem[],
  *   cluster_status: ClusterStatus, peers: Peer[], routes?: string[], jetstream_peers?: string[], longest_turn: string, longest_turn_actor?: ActorName, backup?: Backups,
  *   jetstream?: {streams: number, consumers: number, memory: number, max_memory: number, storage: number,
- *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string,
+ *   max_storage: number, disk_free: number, sync_interval: string, sync_time?: string, cold_storage?: Cold & {url: string, read_only?: boolean},
  *   cluster?: {meta_leader?: string, servers: number, servers_down: number}, releases?: Releases}}} Status
  * @typedef {Traffic & {kind: string, peer: string, account?: string, server_id?: string, address: string, state: string,
  *   connections: number, uptime?: string, rtt?: string, losses: number, last_error?: string, pending_bytes: number}} Link
@@ -53,7 +55,7 @@ import { codeOf, send, textOf } from "./session.js";
  * @typedef {{name: string, state: string, age_ms?: number}} Reporter
  * @typedef {{consumers: Backlog[], total: number, servers: Reporter[], complete: boolean, missing_total: number,
  *   missing: {account: string, stream: string, server?: string, consumers?: number}[]}} Backlogs
- * @typedef {{server: Reporter, report?: Partial<ConsumerPage> & {problems: Problem[], stream?: Omit<Stream, "account" | "name">}}} LeaderPage
+ * @typedef {{server: Reporter, report?: Partial<ConsumerPage> & {problems: Problem[], cold?: Cold, stream?: Omit<Stream, "account" | "name">}}} LeaderPage
  * @typedef {{stream_seq: number, consumer_seq: number, last_active?: string}} Position
  * @typedef {{key: string, waiting: number, seq: number, deliveries: number}} HeldKey
  * @typedef {Jobs & {consumer: Consumer, leads: boolean, keys?: HeldKey[], oldest?: {seq: number, time?: string}, samples: Record<string, number>[]}} ConsumerPage

@@ -80,6 +80,11 @@ function streamFacts(s, config, state, now) {
     ["Console", consoleLink(s)]]);
 }
 
+/** @param {api.Cold} cold @returns {[string, string][]} */
+export const coldFacts = (cold) => [["Local", bytes(cold.local_bytes)], ["Cold", volume(cold.cold_messages, cold.cold_bytes)],
+  ["Waits for its upload", bytes(cold.backlog_bytes)],
+  ["Objects", `${whole(cold.objects)} with ${bytes(cold.object_bytes)}; ${whole(cold.unused_objects)} more wait for their deletion`]];
+
 /** @type {Load} */
 export async function stream(place) {
   const { params: { acc = "$G", name = "" }, status } = place;
@@ -103,6 +108,7 @@ export async function stream(place) {
   const latest = { time: Date.parse(status.now), messages: s.state.messages, bytes: s.state.bytes, in_msgs: here.rate ?? past.at(-1)?.in_msgs ?? NaN };
   return {
     nodes: [...top, heading("State"), streamFacts(here, s.config, s.state, status.now), configuration(s.config),
+      report?.cold ? el("section", { id: "cold" }, heading("Cold storage"), facts(coldFacts(report.cold))) : "",
       ...(origins.length > 0 ? [heading(s.config.mirror ? "Mirror of" : "Sources"), table(columns.origins, origins),
         api.isFollower(s) ? note("Their lag shows on the leader.") : ""] : []),
       report ? chartSection(place, "History", streamCharts, [...past, latest]) : "",

@@ -1,4 +1,5 @@
 // The first view: problems, figures, the cluster and charts from /statusz, then the connections.
+import { coldFacts } from "./assets.js";
 import { chartSection } from "./chart.js";
 import * as columns from "./columns.js";
 import { copyable, el, facts, note } from "./dom.js";
@@ -95,6 +96,14 @@ function backups({ backup, cluster }) {
       ["Directories", directories.join("\n")]]));
 }
 
+/** @param {Status} status */
+function coldStorage({ jetstream, peers }) {
+  const cold = jetstream?.cold_storage;
+  if (!cold) return "";
+  return el("section", { id: "cold" }, el("h2", {}, "Cold storage"), facts([["Store", cold.url + (cold.read_only ? " (read only)" : "")], ...coldFacts(cold)]),
+    peers.length > 0 && note("These are the figures of the streams that this server leads."));
+}
+
 /** The meta group remembers the release of a member that is down. @param {Status} status */
 const withReleases = (status) => [{ ...status, release: status.version }, ...status.peers.map((peer) =>
   ({ ...peer, release: peer.release ?? status.jetstream?.releases?.members.find((m) => m.name === peer.server_name)?.release }))];
@@ -116,6 +125,7 @@ const summary = ({ view, status, params }) => [
     status.peers.length > 0 && note("The traffic is that of clients. Links has the traffic between servers."), metaGroup(status.jetstream?.cluster, status.jetstream?.releases)) : "",
   pendingUpgrade(status.jetstream?.releases),
   backups(status),
+  coldStorage(status),
   charts({ view, params, status }),
   el("h2", {}, "Server"),
   facts([["Id", copyable(status.server_id)], ["Version", `${status.version}, compatible with nats-server ${status.compatible_version}`],

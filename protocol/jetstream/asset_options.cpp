@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "protocol/jetstream/asset_metadata.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/release.hpp"
 #include "protocol/subject/subject.hpp"
@@ -126,6 +127,8 @@ stream_options options_of(const stream_config& config) {
       config.metadata,
       [&](std::string_view key, std::string_view value) -> std::optional<std::string_view> {
         if (key == sync_key) return check_sync_option(value, config);
+        if (key == cold_after_key || key == local_bytes_key)
+          return check_cold_option(key, value, config);
         if (key != linearizable_key) return std::nullopt;
         return take_switch(value, config.mirror ? "is not for a mirror, which may lag" : "",
                            out.linearizable);

@@ -24,9 +24,12 @@ inline constexpr std::string_view order_by_key = "troupe.order_by";
 inline constexpr std::string_view nak_backoff_key = "troupe.nak_backoff";
 inline constexpr std::string_view linearizable_key = "troupe.linearizable";
 inline constexpr std::string_view sync_key = "troupe.sync";
-inline constexpr std::string_view pinned_key = "troupe.pinned"; // see pinned_options.hpp
-inline constexpr std::array known_option_keys{dead_letter_key,  order_by_key, nak_backoff_key,
-                                              linearizable_key, sync_key,     pinned_key};
+inline constexpr std::string_view pinned_key = "troupe.pinned";         // see pinned_options.hpp
+inline constexpr std::string_view cold_after_key = "troupe.cold_after"; // see cold_rules.hpp
+inline constexpr std::string_view local_bytes_key = "troupe.local_bytes";
+inline constexpr std::array known_option_keys{dead_letter_key,  order_by_key,   nak_backoff_key,
+                                              linearizable_key, sync_key,       pinned_key,
+                                              cold_after_key,   local_bytes_key};
 
 /// The tokens of a subject that make its key: bit 0 is the first one. 0: the whole subject.
 enum class key_tokens : std::uint32_t {};

@@ -5,6 +5,7 @@
 
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/confinement.hpp"
 #include "protocol/jetstream/line_rules.hpp"
 #include "protocol/jetstream/pinned_options.hpp"
@@ -250,9 +251,9 @@ refusal check_storage(const stream_config& config, const stream_rules_context& c
   const int64_t limit = memory ? limits.max_memory : limits.max_storage;
   const storage_room& room = memory ? context.memory : context.file;
   // A new stream without a bound needs some room at least.
-  const int64_t bytes =
-      std::max<int64_t>(config.max_bytes, config.max_bytes < 0 && old == nullptr ? 1 : 0);
-  const int64_t reserved = old == nullptr ? 0 : std::max<int64_t>(old->max_bytes, 0);
+  const int64_t wanted = reserved_bytes_of(config);
+  const int64_t bytes = std::max<int64_t>(wanted, wanted < 0 && old == nullptr ? 1 : 0);
+  const int64_t reserved = old == nullptr ? 0 : std::max<int64_t>(reserved_bytes_of(*old), 0);
   const int64_t added = std::max<int64_t>(bytes - reserved, 0);
   const bool over_account = limit >= 0 && bytes > limit - room.account_reserved;
   const bool over_server = added > room.server_limit - room.server_reserved;
@@ -315,6 +316,12 @@ refusal check_stream_fields(stream_config& config, const stream_rules_context& c
   return check_placement(config);
 }
 
+refusal check_cold_access(const stream_config& config, const stream_rules_context& context) {
+  if (context.cold_obstacle.empty() || !is_tiered_stream(config)) return std::nullopt;
+  return invalid_config("metadata troupe.cold_after and troupe.local_bytes need "
+                        + std::string(context.cold_obstacle));
+}
+
 refusal add_pinned(stream_config& config, const asset_metadata& kept) {
   config.metadata.insert(kept.begin(), kept.end());
   return kept.empty() ? std::nullopt : check_name_and_texts(config);
@@ -346,8 +353,10 @@ refusal check_stream_create(std::string_view name, stream_config& config,
   if (context.account.max_streams > 0 && context.other_streams >= context.account.max_streams) {
     return make_api_error(api_errc::maximum_streams_limit);
   }
-  if (refusal e = check_storage(config, context, nullptr)) return e;
   const stream_config* const existing = context.find_stream ? context.find_stream(name) : nullptr;
+  // A pinned `troupe.local_bytes` is not in the request yet.
+  if (existing == nullptr || !is_tiered_stream(*existing))
+    if (refusal e = check_storage(config, context, nullptr)) return e;
   if (existing != nullptr) copy_confinement(config, *existing);
   const asset_metadata kept =
       resolve_pinned(config.metadata, existing != nullptr ? &existing->metadata : nullptr);
@@ -355,7 +364,9 @@ refusal check_stream_create(std::string_view name, stream_config& config,
   if (refusal e = add_pinned(config, kept)) return e;
   if (!context.clustered && config.num_replicas > 1)
     return make_api_error(api_errc::stream_replicas_not_supported);
+  if (refusal e = check_cold_access(config, context)) return e;
   if (existing == nullptr) return check_storage(config, context, nullptr);
+  if (!is_tiered_stream(*existing)) keep_cold_history(config, *existing);
   if (is_same_stream(config, *existing)) return std::nullopt;
   return make_api_error(api_errc::stream_name_exist);
 }
@@ -381,6 +392,11 @@ refusal check_stream_update(std::string_view name, stream_config& config,
     return invalid_config("the subject of the MQTT session store can not be changed");
   if (refusal e = check_fixed_fields(*existing, config)) return e;
   if (config.sealed) apply_seal(config);
+  // Only its leader knows whether the stream has cold messages, or is about to get some.
+  if (uses_cold_storage(*existing))
+    if (refusal e = check_cold_compatible(config)) return e;
+  keep_cold_history(config, *existing);
+  if (refusal e = check_cold_access(config, context)) return e;
   return check_storage(config, context, existing);
 }
 

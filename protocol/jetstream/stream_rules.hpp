@@ -33,6 +33,7 @@ struct stream_rules_context {
   storage_room memory, file;
   bool clustered = false;
   bool pedantic = false;
+  std::string_view cold_obstacle; // what the account lacks to use cold storage; empty: nothing
   /// The configuration of a stream of the account, or nullptr. May be left empty if there is none.
   std::function<const stream_config*(std::string_view name)> find_stream;
 };

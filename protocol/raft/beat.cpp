@@ -25,7 +25,7 @@ struct beat_document {
   std::vector<std::uint64_t> peer_stores{}; // node, run and frames of each
   std::int64_t steady = -1, system_epoch = 0, agreed_epoch = 0;
   std::vector<std::int64_t> leads{};
-  bool has_sick_disk = false; // since release 0.3.0
+  bool has_sick_disk = false, finds_cold_claim = false; // since release 0.3.0
 };
 
 std::optional<raft::clock_reading> clock_of(const beat_document& in) {
@@ -101,6 +101,7 @@ struct json_record<beat_document> {
       field_if<&beat_document::agreed_epoch>("agreed_epoch"),
       field_if<&beat_document::leads>("leads"),
       field_if<&beat_document::has_sick_disk>("sick_disk"),
+      field_if<&beat_document::finds_cold_claim>("cold_claim"),
   });
 };
 
@@ -131,6 +132,7 @@ std::string write_beat(const beat& from) {
     out.hears.push_back(value(peer));
   write_store_marks(from, out);
   out.has_sick_disk = from.has_sick_disk;
+  out.finds_cold_claim = from.facts.finds_cold_claim;
   if (from.clock) {
     out.steady = from.clock->steady;
     out.system_epoch = from.clock->system_epoch;
@@ -168,6 +170,7 @@ std::optional<beat> read_beat(std::string_view payload) {
   out.facts.is_memory_full = in.is_memory_full;
   out.facts.is_disk_full = in.is_disk_full;
   out.facts.is_meta_offline = in.is_meta_offline;
+  out.facts.finds_cold_claim = in.finds_cold_claim;
   out.clock = clock_of(in);
   out.has_sick_disk = in.has_sick_disk;
   return out;

@@ -31,6 +31,7 @@ struct node_facts {
   bool is_memory_full = false, is_disk_full = false;
   /// Its member of the meta group has failed for good, so it follows no change of the catalog.
   bool is_meta_offline = false;
+  bool finds_cold_claim = false; // it may write to its cluster's cold store
   bool operator==(const node_facts&) const = default;
 };
 

@@ -65,12 +65,14 @@ result<void> stream_restore::add(std::string_view bytes) {
     if (ended_) break;
     if (auto ok = reader_.is_tar() ? take_file(entry) : take_record(entry); !ok) return ok;
   }
-  if (store_ && store_->state().unwritten >= restore_commit_bytes) return store_->commit_here();
-  return {};
+  if (!store_ || store_->state().unwritten < restore_commit_bytes) return {};
+  if (auto ok = store_->commit_here(); !ok || !rules_.offload) return ok;
+  return rules_.offload(*store_);
 }
 
 result<void> stream_restore::open_store() {
   options_.first = next_ = stream_seq{1};
+  options_.pages = rules_.offload != nullptr;
   auto store = stream_store::open(files_, options_);
   if (!store) return store.error();
   store_ = std::move(*store);
@@ -90,7 +92,7 @@ result<void> stream_restore::admit_message(const message_view& m) {
   if (rules_.admit_headers && !m.headers.empty())
     if (auto ok = rules_.admit_headers(m.headers); !ok) return ok;
   message_bytes_ += store_->size_of(m.subject.size(), m.headers.size(), m.body.size());
-  return rules_.reserve(std::max(message_bytes_, staged_bytes_));
+  return rules_.reserve(std::max(message_bytes_ - store_->cold_totals().bytes, staged_bytes_));
 }
 
 result<void> stream_restore::take_consumer(std::string_view name,

@@ -23,7 +23,7 @@ namespace troupe::storage {
 struct restore_rules {
   uint64_t max_message_bytes = 0;
   int64_t now = 0;
-  /// Asked with the bytes that the stream is about to have. An error ends the restore.
+  /// Asked with the local bytes that the stream is about to have. An error ends the restore.
   std::function<result<void>(uint64_t)> reserve;
   /// Asked for each consumer; may complete its configuration.
   std::function<result<void>(stored_consumer&)> admit;
@@ -31,6 +31,8 @@ struct restore_rules {
   std::function<void(const message_view&)> copied{};
   /// Asked for each message's header block, before it is written. May be empty.
   std::function<result<void>(std::string_view)> admit_headers{};
+  /// Called after each commit, to move old messages to the cold store. May be empty.
+  std::function<result<void>(stream_store&)> offload{};
 };
 
 /// Adds them to the log of a stream that is not served, durably. Cuts their states back to `last`.

@@ -71,6 +71,20 @@ void gap_set::remove(stream_seq message) {
   }
 }
 
+void gap_set::remove(sequence_range messages) {
+  for (stream_seq at = messages.first; at < end_of(messages); ++at)
+    remove(at);
+}
+
+std::vector<sequence_range> gap_set::ranges(stream_seq from) const {
+  std::vector<sequence_range> all;
+  while (const auto first = next_message(from)) {
+    from = next_gap(*first);
+    all.push_back({*first, from - *first});
+  }
+  return all;
+}
+
 bool gap_set::has_message(stream_seq sequence) const {
   if (sequence < first_ || sequence >= end()) return false;
   const uint64_t at = sequence - first_;

@@ -24,6 +24,7 @@ public:
   void seal();
   /// Turns a message into a gap. O(ranges), which are at most a 64th of the sequences.
   void remove(stream_seq message);
+  void remove(sequence_range messages);
 
   uint64_t messages() const { return messages_; }
   /// Returns the sequence behind the last message that was appended.
@@ -37,6 +38,8 @@ public:
   /// Returns the first sequence without a message at or after `from`.
   stream_seq next_gap(stream_seq from) const;
   std::optional<stream_seq> last_message() const;
+  /// Returns its messages from a sequence on, joined.
+  std::vector<sequence_range> ranges(stream_seq from = {}) const;
   /// Counts the messages from `from` up to but without `end`. O(ranges).
   uint64_t messages_between(stream_seq from, stream_seq end) const;
   /// Returns whether each message of `other` at or after `from` is one here too.

@@ -10,7 +10,7 @@ namespace {
 format::segment_header header_of_group(const stream_files& files, const segment& first) {
   format::segment_header header;
   header.number = stream_files::index_numbers + files.group_of(first.number);
-  header.first = first.index.first();
+  header.first = first.first();
   return header;
 }
 
@@ -52,10 +52,10 @@ result<void> read_all_pages(const stream_files& files, const index_file& list) {
 group_list::group_list(const stream_files& files, const member_range& members)
     : whole(header_of_group(files, members.front()), files.group_path(members.front().number)) {
   for (const auto& in : members) {
-    bounds_.push_back(in->index.first());
+    bounds_.push_back(in->first());
     whole.messages += in->messages;
   }
-  bounds_.push_back((*members.behind)->index.first());
+  bounds_.push_back((*members.behind)->first());
 }
 
 size_t group_list::member_at(stream_seq sequence) const {
@@ -87,11 +87,15 @@ void group_list::drop() {
 
 member_range members_of(const stream_files& files, const message_index& index, uint64_t number) {
   const auto& all = index.segments;
-  const auto group_of = [&files](const auto& in) { return files.group_of(in->number); };
-  const auto first = std::ranges::lower_bound(all, files.group_of(number), {}, group_of);
-  const auto end = std::ranges::upper_bound(all, files.group_of(number), {}, group_of);
+  const auto group_of = [&files](const auto& in) {
+    return stream_files::rank_of(files.group_of(in->number));
+  };
+  const uint64_t rank = stream_files::rank_of(files.group_of(number));
+  const auto first = std::ranges::lower_bound(all, rank, {}, group_of);
+  const auto end = std::ranges::upper_bound(all, rank, {}, group_of);
   const bool is_whole = end - first > 1 && end != all.end() && end[-1]->is_paged()
-                        && (*end)->index.first() - (*first)->index.first() <= UINT32_MAX;
+                        && !end[-1]->cold == !(*end)->cold && (*first)->cut == stream_seq{}
+                        && (*end)->first() - (*first)->first() <= UINT32_MAX;
   return {is_whole ? first : end, end};
 }
 

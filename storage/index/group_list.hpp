@@ -58,7 +58,8 @@ private:
 };
 
 /// Returns the segments of the group that has this number. The range is empty unless they are
-/// several, all paged, followed by another group, and within the reach of a run's distances.
+/// several, all paged, followed by another group of their kind, not cut, and within the reach of a
+/// run's distances.
 member_range members_of(const stream_files& files, const message_index& index, uint64_t number);
 /// Drops the list of the segment's group, if it has one.
 void drop_group_list(const segment& in);

@@ -9,7 +9,9 @@ namespace {
 /// Returns null unless the segment with this sequence has a list of its group that can be read.
 std::shared_ptr<group_list> usable_group(const message_index& index, stream_seq sequence) {
   const std::shared_ptr<group_list>& group = (*index.segment_from(sequence))->group;
-  return group && sequence >= group->first() && group->is_usable() ? group : nullptr;
+  // The cold segment behind a group may have gone, and left its sequences to the last member.
+  const bool covers = group && sequence >= group->first() && sequence < group->end();
+  return covers && group->is_usable() ? group : nullptr;
 }
 
 } // namespace

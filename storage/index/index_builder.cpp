@@ -140,7 +140,8 @@ void index_builder::merge(std::vector<subject_cursor> cursors, Appender& out) {
   }
 }
 
-result<void> index_builder::finish(stream_seq live, const summary_source& again) {
+result<void> index_builder::finish(stream_seq live, const summary_source& again,
+                                   stream_seq cold_from) {
   index_.mark_removed({{}, value(live)});
   index_.find_first();
   std::vector<subject_cursor> batch;
@@ -164,7 +165,7 @@ result<void> index_builder::finish(stream_seq live, const summary_source& again)
   }
   lists_.clear();
   if (batch.empty()) return {};
-  subject_table::appender table{index_.subjects_, index_.marks.live};
+  subject_table::appender table{index_.subjects_, std::min(cold_from, index_.marks.live)};
   merge(std::move(batch), table);
   return {};
 }

@@ -36,8 +36,9 @@ public:
   /// A segment that has `pages` gets only its totals; paged_builder does the rest.
   void add(const std::shared_ptr<segment>& in, segment_summary& summary);
   /// Removes all messages before `live`, and fills the table of subjects. Fails if `again` does, or
-  /// gives other subjects than add() has got.
-  result<void> finish(stream_seq live, const summary_source& again);
+  /// gives other subjects than add() has got. Cold messages from `cold_from` on may join the table.
+  result<void> finish(stream_seq live, const summary_source& again,
+                      stream_seq cold_from = stream_seq{UINT64_MAX});
 
 private:
   /// The subjects of one segment.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "protocol/invariant.hpp"
+#include "storage/cold/cold_object.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -20,6 +21,11 @@ uint64_t next_index_number() {
 /// The file has to be replaced. After any other error the next attempt may succeed.
 bool is_unusable(const error& why) {
   return why.code == errc::malformed || why.code == errc::not_found || why.code == errc::io_failed;
+}
+
+/// Returns where a page of the object's index stands in its list file, or else behind any end.
+uint64_t offset_in_list(const cold_row& row, uint32_t offset) {
+  return offset < row.list_offset ? UINT32_MAX : offset - row.list_offset + index_prefix::bytes;
 }
 
 } // namespace
@@ -41,9 +47,10 @@ result<std::string> read_head_page(file& from, const index_prefix& prefix, const
 }
 
 index_file::index_file(const stream_files& files, segment_file segment, index_prefix prefix,
-                       index_head head, std::string bytes)
+                       index_head head, std::string bytes, std::shared_ptr<cold_object> object)
     : number_(next_index_number()), cache_(files.cache), segment_(std::move(segment)),
-      prefix_(std::move(prefix)), head_(std::move(head)), bytes_(std::move(bytes)) {}
+      prefix_(std::move(prefix)), head_(std::move(head)), bytes_(std::move(bytes)),
+      object_(std::move(object)) {}
 
 index_file::~index_file() { cache_->forget(number_); }
 
@@ -72,6 +79,42 @@ index_file_ptr index_file::of_bytes(const stream_files& files, const segment_fil
   if (where == home::disk) bytes.clear();
   bytes.shrink_to_fit();
   return std::make_shared<index_file>(files, segment, *prefix, std::move(*head), std::move(bytes));
+}
+
+index_file_ptr index_file::of_list(const stream_files& files, std::shared_ptr<cold_object> object,
+                                   std::string bytes, home where, segment_summary& summary) {
+  const segment_file segment = cold_segment_file(object->row());
+  const auto prefix = decode_index_prefix(bytes, segment);
+  const uint64_t at = prefix ? offset_in_list(object->row(), prefix->head.offset) : 0;
+  if (!prefix || at + prefix->head.size != bytes.size()) return nullptr;
+  std::string page = bytes.substr(at);
+  if (!open_page(page, prefix->head.offset, *prefix, object->key())) return nullptr;
+  auto head = decode_index_head(page, segment, summary);
+  if (!head || summary.marks.next != object->row().end) return nullptr;
+  return std::make_shared<index_file>(files, segment, *prefix, std::move(*head),
+                                      where == home::memory ? std::move(bytes) : std::string{},
+                                      std::move(object));
+}
+
+result<index_file_ptr> index_file::open_list(const stream_files& files,
+                                             const std::shared_ptr<cold_object>& object,
+                                             segment_summary& summary) {
+  const cold_row& row = object->row();
+  const std::string path = files.list_path(row.salt);
+  auto stored = read_file(*files.system, path);
+  if (!stored && !is_unusable(stored.error())) return stored.error();
+  if (stored)
+    if (auto pages = of_list(files, object, std::move(*stored), home::disk, summary)) return pages;
+  const auto directory = object->directory(wait_mode::may_wait);
+  if (!directory)
+    return error{errc::unavailable,
+                 path + " is damaged, and so is needed from " + directory.error().context};
+  const std::string bytes = cold_list_of(row, (*directory)->bytes);
+  auto pages = of_list(files, object, bytes, home::memory, summary);
+  if (!pages)
+    return error{errc::io_failed, "the index of the cold object " + row.name + " is malformed"};
+  if (files.on_bad_index) files.on_bad_index(path);
+  return replace_file(*files.system, path, bytes) ? pages->on_disk(files) : pages;
 }
 
 result<index_file_ptr> index_file::build(const stream_files& files, const segment_file& segment,
@@ -119,18 +162,24 @@ result<page_ptr> index_file::read(const stream_files& files, file* from,
   const auto damaged = [] { return error{errc::malformed, "a page is damaged"}; };
   const page_place place = request.place;
   if (uint64_t{place.offset} + place.size > prefix_.head.offset) return damaged();
+  const uint64_t offset = object_ ? offset_in_list(object_->row(), place.offset) : place.offset;
   std::string bytes;
-  if (is_in_memory()) {
-    bytes = bytes_.substr(place.offset, place.size);
+  if (object_ && !is_of_list(request.kind)) {
+    const auto directory = object_->directory(mode);
+    if (!directory) return directory.error();
+    bytes = (*directory)->bytes.substr(place.offset, place.size);
+  } else if (is_in_memory()) {
+    bytes = bytes_.substr(std::min<uint64_t>(offset, bytes_.size()), place.size);
   } else {
     const bool reads_ahead = mode == wait_mode::prefetch && request.use == page_use::pass;
     bytes.resize(place.size + (reads_ahead ? index_read_ahead_bytes : 0));
-    const auto got = from->read_at(bytes.data(), bytes.size(), place.offset, mode);
+    const auto got = from->read_at(bytes.data(), bytes.size(), offset, mode);
     if (!got) return got.error();
     if (*got < place.size) return damaged();
     if (reads_ahead) bytes = bytes.substr(0, place.size);
   }
-  if (!open_page(bytes, place.offset, prefix_, files.key.get())) return damaged();
+  if (!open_page(bytes, place.offset, prefix_, object_ ? object_->key() : files.key.get()))
+    return damaged();
   if (bytes.capacity() > 2 * bytes.size() + 64) bytes.shrink_to_fit();
   page_ptr page = decode_page(request.kind, std::move(bytes));
   if (!page) return damaged();
@@ -141,6 +190,8 @@ result<page_ptr> index_file::read(const stream_files& files, file* from,
 result<page_ptr> index_file::cached_or_read(const stream_files& files,
                                             const page_request& request) const {
   if (page_ptr page = cache_->find(key_of(request))) return page;
+  if (object_ && !is_of_list(request.kind))
+    return read(files, nullptr, request, wait_mode::may_wait);
   const auto opened = open_file(files);
   if (!opened) return opened.error();
   return read(files, opened->get(), request, wait_mode::prefetch);
@@ -172,6 +223,12 @@ result<page_ptr> index_file::fetch_slots(const stream_files& files, stream_seq m
                                          file& segment) const {
   if (!stored().has_message(message))
     return error{errc::malformed, "message " + std::to_string(value(message)) + " is damaged"};
+  if (object_) { // its directory has the row's sum, so no other index would be better
+    auto page = own_slots(files, message);
+    if (page ? *page != nullptr : page.error().code != errc::malformed) return page;
+    return error{errc::io_failed,
+                 "the index of the cold object " + segment_.path + " is malformed"};
+  }
   if (!successor()) {
     auto page = own_slots(files, message);
     if (page ? *page != nullptr : !is_unusable(page.error())) return page;
@@ -181,7 +238,7 @@ result<page_ptr> index_file::fetch_slots(const stream_files& files, stream_seq m
 }
 
 void index_file::check(const stream_files& files) const {
-  if (is_in_memory()) return;
+  if (is_in_memory() || object_) return;
   const auto bytes = read_file(*files.system, path(files));
   if (bytes ? !decode_index(*bytes, segment_, files.key.get())
             : bytes.error().code == errc::io_failed)
@@ -192,6 +249,10 @@ result<void> index_file::replace(const stream_files& files, bool is_written, fil
   if (head_.is_group) {
     if (give_up() && files.on_bad_index && !files.owner.expired()) files.on_bad_index(path(files));
     return {};
+  }
+  if (object_) {
+    return give_up() && !files.owner.expired() ? remove_file(*files.system, path(files))
+                                               : result<void>{};
   }
   const std::lock_guard one_at_a_time(replacing_);
   if (successor()) return {};

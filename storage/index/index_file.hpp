@@ -5,6 +5,9 @@
 // a *successor*: the newer file, or an index that it builds from the segment. The store takes the
 // successor over at its next miss. A group list is read in the same way, but is lost instead.
 //
+// The index of a cold segment is in its object. A *list file* on the disk repeats its head and its
+// list, and a bad one is lost: the next start fetches it again.
+//
 // Any thread. Only read() with `no_wait` and the accessors are for a reactor.
 #pragma once
 
@@ -21,6 +24,7 @@
 
 namespace troupe::storage {
 
+class cold_object;
 class index_file;
 using index_file_ptr = std::shared_ptr<const index_file>;
 
@@ -51,9 +55,20 @@ public:
   /// Scans the segment, through `from` if that is given, and keeps the index in memory.
   static result<index_file_ptr> build(const stream_files& files, const segment_file& segment,
                                       file* from = nullptr);
+  /// Takes the content of a list file, and reads its head into `summary`. Null if it is malformed.
+  static index_file_ptr of_list(const stream_files& files, std::shared_ptr<cold_object> object,
+                                std::string bytes, home where, segment_summary& summary);
+  /// The same from the file, or else from the object; then it writes the file anew.
+  static result<index_file_ptr> open_list(const stream_files& files,
+                                          const std::shared_ptr<cold_object>& object,
+                                          segment_summary& summary);
+  /// Returns the same index for a list file that was written meanwhile.
+  index_file_ptr on_disk(const stream_files& files) const {
+    return std::make_shared<index_file>(files, segment_, prefix_, head_, std::string{}, object_);
+  }
 
   index_file(const stream_files& files, segment_file segment, index_prefix prefix, index_head head,
-             std::string bytes);
+             std::string bytes, std::shared_ptr<cold_object> object = nullptr);
   ~index_file();
   index_file(const index_file&) = delete;
   index_file& operator=(const index_file&) = delete;
@@ -70,7 +85,12 @@ public:
   }
 
   std::string path(const stream_files& files) const {
-    return files.index_path(segment_.header.number);
+    return object_ ? files.list_path(segment_.header.salt)
+                   : files.index_path(segment_.header.number);
+  }
+  /// Returns the content of its file. Waits for the disk.
+  result<std::string> bytes(const stream_files& files) const {
+    return is_in_memory() ? bytes_ : read_file(*files.system, path(files));
   }
   /// Opens the file for read(); null if the index is in memory.
   result<std::shared_ptr<file>> open_file(const stream_files& files) const;
@@ -119,6 +139,7 @@ private:
   const index_prefix prefix_;
   const index_head head_;
   const std::string bytes_;
+  const std::shared_ptr<cold_object> object_;
 
   mutable std::mutex replacing_;             // one thread scans, and the others wait for it
   mutable std::optional<error> failed_scan_; // these two under that mutex

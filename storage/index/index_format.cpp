@@ -176,6 +176,7 @@ private:
     format::put_number(page, with_headers);
     format::put_sized(page, format::encode_ranges(stored));
     format::put_sized(page, summary_.mark ? format::encode_mark(*summary_.mark) : "");
+    if (summary_.cold_record > 0) format::put_number(page, summary_.cold_record);
     return page;
   }
 
@@ -502,6 +503,7 @@ std::optional<index_head> decode_index_head(std::string_view page, const segment
   head.with_headers = in.number();
   const auto ranges = format::decode_ranges(in.sized());
   if (std::string_view mark = in.sized(); !mark.empty()) summary.mark = format::take_mark(mark);
+  if (!in.rest().empty()) summary.cold_record = in.number();
   if (!in.ok() || !ranges || head.record_bytes > summary.end) return std::nullopt;
   const stream_seq first = segment.header.first;
   const auto stored = std::make_shared<gap_set>(first);

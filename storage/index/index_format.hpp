@@ -54,6 +54,11 @@ struct index_slot {
 
 enum class page_kind : uint8_t { slot_directory, slots, list_directory, list, postings };
 
+/// Returns whether a cold segment has such pages in its list file too.
+inline bool is_of_list(page_kind kind) {
+  return kind == page_kind::list_directory || kind == page_kind::list;
+}
+
 /// A page that was checked and decoded. Its kind says which members it uses.
 struct index_page {
   struct child {

@@ -75,7 +75,8 @@ step_result message_count::advance(page_reader& pages, const subject_filters& fi
   const message_index& index = pages.index();
   const uint64_t until = steps_until(index.steps, at_most);
   const bool is_reopened = first_ != stream_seq{} && opening_.lock() != index.paging_hold;
-  if (is_reopened || (paging_hold_ && resident_from_ != index.resident_from()))
+  if (is_reopened || (paging_hold_ && resident_from_ != index.resident_from())
+      || (paged_ && paged_->is_split(index)))
     *this = message_count{wanted_, told_};
   if (!filters.takes_all() && !is_from_front_ && !unchain_for(index, filters, at_most)) return {};
   if (first_ == stream_seq{}) choose_parts(index, filters);
@@ -85,7 +86,7 @@ step_result message_count::advance(page_reader& pages, const subject_filters& fi
     if (wanted_ == from_) return {true};
     paged_.emplace(wanted_, from_, message_span{messages_, first_, {}});
   }
-  return step_of(paged_->advance(pages, filters, until));
+  return step_of(paged_->advance(pages, filters, until), pages);
 }
 
 bool message_count::scan(const message_index& index, const subject_filters& filters,
@@ -199,7 +200,7 @@ step_result last_search::advance(page_reader& pages, const subject_filters& filt
   while (!paged_.empty()) {
     paged_subject& one = paged_.back();
     if (const auto how = find_before(pages, one, until); how != walk_outcome::done)
-      return step_of(how);
+      return step_of(how, pages);
     if (one.before != stream_seq{}) found(one.name, one.before);
     paged_.pop_back();
     if (index.steps >= until) break;

@@ -1,13 +1,13 @@
 #include "storage/index/message_index.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "protocol/invariant.hpp"
-#include "storage/index/index_file.hpp"
 #include "storage/segment/segment_format.hpp"
 
 namespace troupe::storage {
@@ -17,9 +17,9 @@ namespace {
 /// least. Places cost less than the iterators of a deque.
 [[gnu::flatten]] size_t segment_place(const std::deque<std::shared_ptr<segment>>& segments,
                                       stream_seq sequence, size_t& hint) {
-  const auto begins_behind = [&](size_t at) { return sequence < segments[at]->index.first(); };
+  const auto begins_behind = [&](size_t at) { return sequence < segments[at]->first(); };
   size_t low = 0, high = segments.size() - 1;
-  if (sequence >= segments.back()->index.first()) return high;
+  if (sequence >= segments.back()->first()) return high;
   if (hint < high && !begins_behind(hint) && begins_behind(hint + 1)) return hint;
   while (low + 1 < high) {
     const size_t middle = (low + high) / 2;
@@ -49,16 +49,26 @@ message_index::segment_from(stream_seq sequence) const {
 
 stream_seq message_index::segment_end(stream_seq sequence) const {
   const auto next = std::next(segment_from(sequence));
-  return next == segments.end() ? marks.next : (*next)->index.first();
+  return next == segments.end() ? marks.next : (*next)->first();
 }
 
 [[gnu::flatten]] message_index::spot message_index::slot_of(stream_seq sequence) const {
   if (segments.empty()) return {};
   segment* in = segments.back().get();
+  if (sequence < cold_end_) [[unlikely]]
+    return chained_slot(sequence);
   if (sequence < in->index.first())
     in = segments[segment_place(segments, sequence, found_at_)].get();
   const size_t slot = in->index.find(sequence);
   return slot == segment_index::none ? spot{} : spot{in, slot};
+}
+
+message_index::spot message_index::chained_slot(stream_seq sequence) const {
+  const auto behind = std::ranges::upper_bound(chained_, sequence, {},
+                                               [](const auto& in) { return in->index.first(); });
+  if (behind == chained_.begin()) return {};
+  const size_t slot = behind[-1]->index.find(sequence);
+  return slot == segment_index::none ? spot{} : spot{behind[-1].get(), slot};
 }
 
 message_index::spot message_index::find(stream_seq sequence) const {
@@ -82,7 +92,7 @@ stream_seq message_index::next_live(stream_seq from) const {
       continue;
     }
     const segment_index& index = (*at)->index;
-    for (size_t slot = index.find_from(from); slot < index.slots(); ++slot)
+    for (size_t slot = index.find_from(std::max(from, cold_end_)); slot < index.slots(); ++slot)
       if (index.live(slot)) return index.sequence(slot);
   }
   return marks.next;
@@ -115,7 +125,7 @@ stream_seq message_index::skip_to_headers(stream_seq from, size_t at_most) const
   const uint64_t began = steps;
   for (auto at = segment_from(from); at != segments.end(); ++at, ++steps) {
     const segment_index& index = (*at)->index;
-    if (steps - began > at_most) return std::max(from, index.first());
+    if (steps - began > at_most) return std::max(from, (*at)->first());
     if ((*at)->messages == 0 || !index.has_any_headers()) continue;
     for (size_t slot = index.find_from(from), passed = 0; slot < index.slots(); ++slot) {
       const bool is_spent = ++passed % slots_per_step == 0 && ++steps - began > at_most;
@@ -141,7 +151,7 @@ uint64_t message_index::messages_from(stream_seq from) const {
   uint64_t count = 0;
   for (auto at = segments.rbegin(); at != segments.rend(); ++at) {
     const segment& in = **at;
-    if (in.index.first() >= from) {
+    if (in.first() >= from) {
       count += in.messages;
       continue;
     }
@@ -286,10 +296,7 @@ void message_index::take_off(const record_spot& record) {
 
 void message_index::take_off_paged(stream_seq sequence, const record_spot& record) {
   take_off(record);
-  std::shared_ptr<const gap_set>& gaps = record.in->gaps;
-  // Dropping this copy orders the reads of other threads before the change; use_count() does not.
-  if (std::shared_ptr(gaps).use_count() > 2) gaps = std::make_shared<gap_set>(*gaps);
-  const_cast<gap_set&>(*gaps).remove(sequence); // no set is made as a constant
+  own_gaps(*record.in).remove(sequence);
 }
 
 void message_index::drop_first(entry& e) const {
@@ -374,10 +381,12 @@ removed message_index::remove_before(stream_seq sequence, const segment_rest& re
   if (sequence <= marks.live) return {};
   const removed before{messages_, bytes_};
   if (!unsettled_) settled_before_ = marks.live;
-  for (size_t i = 0; i < segments.size() && segments[i]->index.first() < sequence; ++i) {
+  for (size_t i = 0; i < segments.size() && segments[i]->first() < sequence; ++i) {
     segment& in = *segments[i];
-    const bool whole = i + 1 < segments.size() && segments[i + 1]->index.first() <= sequence;
+    const bool whole = i + 1 < segments.size() && segments[i + 1]->first() <= sequence;
     if (whole || sequence >= marks.next) {
+      if (in.cold)
+        cold_totals_ = {cold_totals_.messages - in.messages, cold_totals_.bytes - in.bytes};
       messages_ -= std::exchange(in.messages, 0);
       bytes_ -= std::exchange(in.bytes, 0);
       in.live_record_bytes = 0;
@@ -390,7 +399,7 @@ removed message_index::remove_before(stream_seq sequence, const segment_rest& re
       in.live_record_bytes = rest.live_record_bytes;
       continue;
     }
-    for (size_t slot = in.index.find_from(marks.live);
+    for (size_t slot = in.index.find_from(local_from());
          slot < in.index.slots() && in.index.sequence(slot) < sequence; ++slot)
       if (in.index.live(slot)) take_off(spot{&in, slot}.record());
   }
@@ -454,83 +463,9 @@ void message_index::set_settled_before(stream_seq sequence) {
 }
 
 void message_index::drop_ghosts() {
-  for (;
-       segments.size() > 1 && !segments[0]->file && segments[1]->index.first() <= settled_before();
+  for (; segments.size() > 1 && !segments[0]->file && segments[1]->first() <= settled_before();
        segments.pop_front())
     if (segments[0]->keeps_index_file) unused_indexes.push_back(segments[0]->number);
-}
-
-// Paging.
-
-std::deque<std::shared_ptr<segment>>::const_iterator message_index::first_resident() const {
-  return std::ranges::partition_point(segments, [](const auto& in) { return in->is_paged(); });
-}
-
-void message_index::page_next(std::shared_ptr<const index_file> pages) {
-  const auto at = first_resident();
-  segment& in = **at;
-  in.gaps = in.messages == pages->stored().messages()
-                ? pages->head().stored
-                : gaps_of(in.index, in.index.slots(), [&](size_t s) { return in.index.live(s); });
-  in.pages = std::move(pages);
-  resident_from_ = at[1]->index.first();
-  chained_.push_back(*at);
-  unchained_to_.clear();
-}
-
-void message_index::unchain_entry(entry& e, size_t at_most) const {
-  for (; e.messages > 0 && e.first < resident_from_ && at_most > 0; --at_most) {
-    if (e.paged == 0) e.paged_first = e.first;
-    // This runs for each message of a stream, so it looks up each segment only once.
-    const segment_index& slots = (*segment_from(e.first))->index;
-    for (size_t slot = slots.find(e.first);
-         slot != segment_index::none && e.messages > 1 && at_most > 1; --at_most, ++steps) {
-      slot = slots.find(slots.next_of_subject(slot));
-      if (slot == segment_index::none || !slots.live(slot)) break;
-      e.first = slots.sequence(slot);
-      --e.messages;
-      ++e.paged;
-    }
-    const stream_seq moved = e.first;
-    ++e.paged;
-    drop_first(e);
-    if (e.messages == 0) e.last = moved;
-  }
-}
-
-bool message_index::unchain(std::string_view subject, uint64_t until) const {
-  constexpr uint64_t least_links = 8;
-  auto e = is_unchaining() ? subjects_.find(subject) : std::nullopt;
-  if (!e || e->messages == 0 || e->first >= resident_from_) return true;
-  unchain_entry(*e, std::max(until - std::min(until, steps), least_links));
-  subjects_.put(subject, *e);
-  return e->messages == 0 || e->first >= resident_from_;
-}
-
-void message_index::unchain(size_t at_most) const {
-  constexpr size_t links_per_step = 8;
-  if (!is_unchaining()) return;
-  std::vector<std::pair<std::string, entry>> changed;
-  size_t used = 0;
-  bool more = false;
-  const uint64_t began = steps;
-  subjects_.visit(std::string{unchained_to_}, [&](std::string_view subject, entry e) {
-    if (used++ < std::max<size_t>(at_most, 1) && e.messages > 0 && e.first < resident_from_) {
-      const uint32_t before = e.messages;
-      unchain_entry(e, links_per_step * std::clamp<size_t>(at_most, 1, UINT32_MAX));
-      used += (before - e.messages) / links_per_step;
-      changed.emplace_back(subject, e);
-    }
-    more = used > std::max<size_t>(at_most, 1) || (e.messages > 0 && e.first < resident_from_);
-    if (more) unchained_to_ = subject;
-    return !more;
-  });
-  steps = began + used;
-  for (const auto& [subject, e] : changed)
-    subjects_.put(subject, e);
-  if (more) return;
-  for (const auto& in : std::exchange(chained_, {}))
-    in->index = segment_index{in->index.first()};
 }
 
 void message_index::mark_removed(sequence_range range) {

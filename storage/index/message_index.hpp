@@ -12,6 +12,9 @@
 // behind them. Paging takes effect at once; then each subject is *unchained* from the new paged
 // segments, whose slots stay until that is done. paged_upkeep does what needs their pages.
 //
+// The segments before the *boundary* are cold. The first local one may begin before it, and is then
+// *cut*. Resident segments that have become cold are unchained in the same way.
+//
 // Pure: no file is read here. Owned by its store.
 #pragma once
 
@@ -47,7 +50,13 @@ struct removal_facts {
   stream_seq last_paged{}; // the subject's last message afterwards, if that changes to a paged one
 };
 
-/// The totals that a paged segment has once the stream begins within it.
+/// Some messages of one subject.
+struct message_span {
+  uint64_t messages = 0;
+  stream_seq first{}, last{};
+};
+
+/// The totals that a segment has once the stream, or its local part, begins within it.
 struct segment_rest {
   segment* in = nullptr; // null: no such segment
   uint64_t messages = 0, bytes = 0, live_record_bytes = 0;
@@ -59,6 +68,9 @@ class settle_observer {
 public:
   /// `gone` ascends. Returns the steps that this has cost.
   virtual size_t on_settled(std::string_view subject, std::span<const stream_seq> gone) = 0;
+  /// The same for cold messages, whose sequences only the cold store has. The span has all messages
+  /// that the subject had from its first to its last one.
+  virtual size_t on_settled_span(std::string_view subject, const message_span& gone) = 0;
   /// Instead of the rest of those calls: no message is left.
   virtual void on_emptied() = 0;
 
@@ -176,11 +188,41 @@ public:
   /// The numbers of the segments that were dropped with `keeps_index_file`.
   std::vector<uint64_t> unused_indexes;
 
+  // Cold segments.
+
+  /// The boundary; 0 if no message has ever been cold.
+  stream_seq cold_end() const { return cold_end_; }
+  /// No local message is before it.
+  stream_seq local_from() const { return std::max(marks.live, cold_end_); }
+  const removed& cold_totals() const { return cold_totals_; }
+  std::deque<std::shared_ptr<segment>>::const_iterator first_local() const;
+  /// Returns the segment of the row with this number; null if there is none.
+  segment* cold_segment(uint64_t row) const;
+  /// Returns the messages in a range, joined. O(its slots).
+  std::vector<sequence_range> messages_in(sequence_range range) const;
+  /// Returns the bytes of the local messages that a cut with this rest leaves out.
+  uint64_t local_bytes_before(const segment_rest& rest) const;
+  /// Moves the boundary to `end`. The segment has just the local messages before that, and they are
+  /// settled. No total changes.
+  void cool(std::shared_ptr<segment> fresh, stream_seq end, const segment_rest& rest);
+  /// Returns whether chains may lead through cold sequences.
+  bool has_cold_chains() const {
+    return is_unchaining() && chained_.front()->index.first() < cold_end_;
+  }
+  /// Takes messages that have left their cold segment off the totals and the subjects.
+  void remove_cold(const removed& gone, const std::vector<sequence_range>& ranges,
+                   std::span<const cold_subject_removal> subjects);
+  /// At a start: puts the cold segments in front, but not into the table. The local ones have no
+  /// message before the boundary. The stream begins at `live` or later.
+  void open_cold(std::vector<std::shared_ptr<segment>> all, stream_seq end, stream_seq live);
+  /// The local segments that the boundary has passed, until a job removes their files.
+  std::vector<std::shared_ptr<segment>> cooled;
+
   /// visit(segment, slot) for all slots in a range, also dead ones.
   template <class F>
   void visit_slots(sequence_range range, F&& visit) const {
     for (auto in = segment_from(range.first);
-         in != segments.end() && (*in)->index.first() < end_of(range); ++in) {
+         in != segments.end() && (*in)->first() < end_of(range); ++in) {
       const segment_index& index = (*in)->index;
       for (size_t slot = index.find_from(range.first);
            slot < index.slots() && index.sequence(slot) < end_of(range); ++slot)
@@ -190,6 +232,10 @@ public:
   /// Lets go of segments at the front whose file is removed, and that are settled.
   void drop_ghosts();
 
+  struct record_sums {
+    uint64_t count = 0, bytes = 0, with_headers = 0;
+  };
+  uint64_t accounted(const record_sums& records) const;
   /// What a record counts.
   uint64_t accounted(size_t record_size, bool has_headers) const {
     return accounted({1, record_size, has_headers ? 1U : 0U});
@@ -199,16 +245,16 @@ public:
 private:
   friend class index_builder;
 
-  struct record_sums {
-    uint64_t count = 0, bytes = 0, with_headers = 0;
-  };
-  uint64_t accounted(const record_sums& records) const;
   /// Records that have just got their slots.
   void count_in(segment& in, const record_sums& records);
   /// Changes only slots and sums: index_builder unlinks the messages later.
   void mark_removed(sequence_range range);
   void find_first();
   spot slot_of(stream_seq sequence) const;
+  /// The same for a sequence before the boundary.
+  spot chained_slot(stream_seq sequence) const;
+  /// Moves the local segments before `end` to `cooled`, and cuts the next one.
+  void pass_local_segments(stream_seq end);
   void take_off(const record_spot& record);
   void remove_resident(const spot& at, stream_seq sequence, std::optional<entry>& e);
   /// Moves up to `at_most` messages from the entry's chain to its paged ones.
@@ -232,8 +278,9 @@ private:
   mutable std::vector<stream_seq> settled_; // scratch
   mutable uint64_t unlinked_bridges_ = 0, cut_chains_ = 0;
   mutable size_t found_at_ = 0; // segment_from() looks there first: limits and replays go in order
-  stream_seq resident_from_{};
-  mutable std::vector<std::shared_ptr<segment>> chained_; // paged, and with slots
+  stream_seq resident_from_{}, cold_end_{};
+  removed cold_totals_;
+  mutable std::vector<std::shared_ptr<segment>> chained_; // paged or cooled, and with slots
   mutable std::string unchained_to_;                      // the subject at which unchain() goes on
   size_t new_bridges_ = 0;
   std::string unlinked_to_;  // the subject at which unlink_bridges() has paused

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/cold/cold_object.hpp"
 #include "storage/files/deferred_file.hpp"
 
 namespace troupe::storage {
@@ -36,7 +37,8 @@ page_ptr page_reader::page(segment& in, const page_request& request) {
   page_ptr found = files_->cache->find(key);
   if (!found && fetched_) found = fetched_->find(key);
   if (!found)
-    if (const auto from = file_of(in.pages))
+    if (const auto from =
+            in.cold && !is_of_list(request.kind) ? std::shared_ptr<file>{} : file_of(in.pages))
       if (auto read = in.pages->read(*files_, from->get(), request, wait_mode::no_wait))
         found = std::move(*read);
   if (!found) note_miss(in, request);
@@ -76,10 +78,13 @@ void page_reader::try_to_keep_index(const segment& in) {
 
 void page_reader::note_miss(segment& in, const std::optional<page_request>& request, bool keeps) {
   if (!in.pages->is_failing()) ++waits_;
-  if (holding_ == holding::relies) return;
-  if (adopt_successor(in) || misses_.size() == max_misses) return;
+  last_miss_ = only_pages;
+  if (holding_ == holding::relies || adopt_successor(in)) return;
+  if (request && in.cold && !is_of_list(request->kind))
+    return note_cold_miss(in, in.gaps->next_message({}).value_or(in.first()));
+  if (misses_.size() == max_misses) return;
   misses_.emplace(in.pages->key_of(request.value_or(page_request{})),
-                  miss{in.pages, request, in.index.first(), keeps});
+                  miss{in.pages, request, in.first(), keeps});
 }
 
 bool page_reader::adopt_successor(segment& in) {
@@ -87,9 +92,13 @@ bool page_reader::adopt_successor(segment& in) {
   const index_file_ptr newer = in.pages->successor();
   if (!newer && !in.pages->is_lost()) return false;
   if (newer && adopt(in, newer)) in.has_summary = in.has_summary && !newer->is_in_memory();
+  else if (in.cold)
+    failure_ =
+        error{errc::io_failed, files_->list_path(in.salt) + " is damaged, and is fetched anew"};
   else
-    failure_ = error{errc::io_failed,
-                     files_->segment_path(in.number) + " has lost messages, and so has its index"};
+    failure_ = error{errc::io_failed, files_->segment_path(in.number)
+                                          + (newer ? " has lost messages, and so has its index"
+                                                   : " is gone, and its index cannot be read")};
   return true;
 }
 
@@ -132,6 +141,9 @@ slot_reader* page_reader::read_slots(segment& in, uint64_t distance) {
 }
 
 std::optional<record_spot> page_reader::stored_record(segment& in, stream_seq sequence) {
+  if (in.cold) [[unlikely]]
+    if (const carried_message* const copy = in.cold->object->row().find_carried(sequence))
+      return record_spot{&in, copy->offset, copy->record.size(), copy->has_headers};
   const uint64_t distance = sequence - in.index.first();
   slot_reader* const slots = slots_of(in, distance);
   if (slots == nullptr) return std::nullopt;

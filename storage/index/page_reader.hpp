@@ -40,7 +40,17 @@ public:
   /// Does so if a descriptor is spare. Otherwise the next reader has the index built anew.
   void try_to_keep_index(const segment& in);
   /// Notes a miss that needs no page, of a call that has used up its steps.
-  void yield() { ++waits_; }
+  void yield() {
+    ++waits_;
+    last_miss_ = only_pages;
+  }
+  /// Notes a miss that only the cold store can end, of this message or of its segment's index.
+  void note_cold_miss(const segment& in, stream_seq sequence) {
+    in.cold->is_awaited = true;
+    last_miss_ = sequence;
+  }
+  /// Returns the sequence that a call has to name for the miss that was noted last.
+  stream_seq last_miss() const { return last_miss_; }
   /// Gives the segment a newer index. Returns false if that lacks a message that the store counts.
   bool adopt(segment& in, index_file_ptr newer) const;
   /// Does so with the successor of its index, and notes a failure(). Returns false if there is
@@ -111,6 +121,7 @@ private:
   std::shared_ptr<page_cache> fetched_; // null until a page is missed
   holding holding_ = holding::off;
   uint64_t waits_ = 0;
+  stream_seq last_miss_ = only_pages;
   std::optional<error> failure_;
   std::optional<error> unkept_; // why keep_index() has missed, for the next prefetch
 };

@@ -7,9 +7,9 @@
 
 namespace troupe::storage {
 
-step_result step_of(walk_outcome how) {
+step_result step_of(walk_outcome how, const page_reader& pages) {
   if (how != walk_outcome::miss) return {how == walk_outcome::done};
-  return {false, only_pages};
+  return {false, pages.last_miss()};
 }
 
 bool unchain_for(const message_index& index, const subject_filters& filters, size_t at_most) {
@@ -28,6 +28,7 @@ std::shared_ptr<segment> segment_pass::enter(const message_index& index,
                                              stream_seq end) {
   low = std::max({low, from, index.marks.live});
   high = std::min(high, end); // a store that was opened anew may have fewer paged segments
+  if (low < high && high > index.segment_end(low)) high = low; // the boundary has split the segment
   if (low >= high) {
     if (filters.is_one_subject() && !index.is_unchaining()) {
       const auto e = index.subjects().find(filters.texts().front());
@@ -92,7 +93,7 @@ walk_outcome paged_count::choose_part(page_reader& pages, const subject_filters&
   const auto how = sieve_.pass_backward(pages, filters, high_, floor, until);
   low_ = high_;
   if (how != walk_outcome::done || high_ <= floor) return how;
-  low_ = std::max(floor, (*index.segment_from(high_ - 1))->index.first());
+  low_ = std::max(floor, (*index.segment_from(high_ - 1))->first());
   if (low_ >= high_) low_ = floor;
   return how;
 }
@@ -117,6 +118,12 @@ walk_outcome paged_count::advance(page_reader& pages, const subject_filters& fil
     high_ = low_;
     if (++index.steps >= until) return walk_outcome::more;
   }
+}
+
+bool paged_count::is_split(const message_index& index) const {
+  if (group_ || low_ >= high_) return false;
+  const stream_seq first = (*index.segment_from(high_ - 1))->first();
+  return first > std::max(low_, index.marks.live) && first < high_;
 }
 
 void paged_count::on_remove(stream_seq sequence, std::string_view subject) {
@@ -189,7 +196,7 @@ walk_outcome find_paged_before(page_reader& pages, std::string_view subject, str
     std::optional<stream_seq> begin;
     stream_seq found{};
     const auto choose = [&](const visited_run& run) {
-      if (run.first() < before) begin = std::max(floor, run.first());
+      if (run.first() < before) begin = std::max({floor, in.first(), run.first()});
       return walk_outcome::done;
     };
     const auto read = [&](const visited_run& run) {
@@ -206,7 +213,7 @@ walk_outcome find_paged_before(page_reader& pages, std::string_view subject, str
       before = found;
       return walk_outcome::done;
     }
-    before = begin.value_or(in.index.first() < before ? in.index.first() : floor);
+    before = begin.value_or(in.first() < before ? in.first() : floor);
     if (++index.steps >= until && before > floor) return walk_outcome::more;
   }
   before = {};

@@ -17,7 +17,7 @@
 namespace troupe::storage {
 
 /// Turns the outcome of a walk into that of a store's call.
-step_result step_of(walk_outcome how);
+step_result step_of(walk_outcome how, const page_reader& pages);
 
 /// Takes steps of unchaining. Returns whether a search may follow the chains of these subjects.
 bool unchain_for(const message_index& index, const subject_filters& filters, size_t at_most);
@@ -41,6 +41,8 @@ public:
       : from_(from), low_(counted_from), high_(counted_from), counted_(counted) {}
 
   walk_outcome advance(page_reader& pages, const subject_filters& filters, uint64_t until);
+  /// Returns whether the boundary has split the segment under way, which ends this count.
+  bool is_split(const message_index& index) const;
   void on_append() { ++counted_.messages; }
   void on_remove(stream_seq sequence, std::string_view subject);
 

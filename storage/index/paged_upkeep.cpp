@@ -75,20 +75,47 @@ paged_upkeep::last_that_stays(std::string_view subject, const entry& e,
 }
 
 std::optional<segment_rest> paged_upkeep::prepare_front(stream_seq sequence) {
-  if (sequence <= index_.marks.live || sequence >= index_.resident_from()) return segment_rest{};
+  if (sequence <= index_.marks.live || sequence >= index_.marks.next) return segment_rest{};
+  // A cold segment is settled by whole runs, so none of their messages may leave by a chain.
+  if (!unchain_cold()) return std::nullopt;
+  if (sequence >= index_.resident_from()) return segment_rest{};
   segment& in = **index_.segment_from(sequence);
   if (!in.is_paged()) return segment_rest{};
   look_at_ = std::min(look_at_, index_.marks.live + look_interval);
+  return rest_from(in, in.cold ? stream_seq{} : sequence); // a cold_removed has taken those off
+}
+
+std::optional<segment_rest> paged_upkeep::prepare_cut(stream_seq end) {
+  return rest_from(**std::max(index_.first_local(), index_.segment_from(end)), end);
+}
+
+std::optional<segment_rest> paged_upkeep::rest_from(segment& in, stream_seq sequence) {
   segment_rest rest{&in, in.messages, in.bytes, in.live_record_bytes};
-  for (auto at = in.gaps->next_message(index_.marks.live); at && *at < sequence;
-       at = in.gaps->next_message(*at + 1)) {
-    const auto record = pages_.stored_record(in, *at);
-    if (!record) return std::nullopt;
+  for (stream_seq at = index_.next_live(in.first()); at < sequence; at = index_.next_live(at + 1)) {
+    const auto [record, missing] = pages_.locate(at);
+    if (missing) return std::nullopt;
     --rest.messages;
-    rest.bytes -= index_.accounted(*record);
-    rest.live_record_bytes -= record->size;
+    rest.bytes -= index_.accounted(record);
+    rest.live_record_bytes -= record.size;
   }
   return rest;
+}
+
+bool paged_upkeep::unchain_cold() {
+  if (index_.has_cold_chains()) index_.unchain(steps_of_call);
+  if (index_.has_cold_chains()) pages_.yield();
+  return !index_.has_cold_chains();
+}
+
+std::optional<record_spot> paged_upkeep::local_record(stream_seq sequence) {
+  segment& in = **index_.first_local();
+  if (!in.file || sequence < in.index.first()) return record_spot{};
+  if (in.is_paged())
+    return in.pages->stored().has_message(sequence) ? pages_.stored_record(in, sequence)
+                                                    : record_spot{};
+  const size_t slot = in.index.find(sequence);
+  if (slot == segment_index::none || in.index.size(slot) == 0) return record_spot{};
+  return message_index::spot{&in, slot}.record();
 }
 
 bool paged_upkeep::look_ahead() {
@@ -98,6 +125,7 @@ bool paged_upkeep::look_ahead() {
 }
 
 std::optional<record_spot> paged_upkeep::removed_record(stream_seq sequence) {
+  if (sequence < index_.cold_end()) return local_record(sequence);
   segment& in = **index_.segment_from(sequence);
   if (!in.is_paged() || !in.pages->stored().has_message(sequence)) return record_spot{};
   if (!in.file && in.keeps_index_file) { // which has the subject, and so goes with the next job
@@ -124,6 +152,8 @@ bool paged_upkeep::with_pages_for(std::span<const planned_removal> removals,
     if (one.what == planned_removal::kind::front) {
       front = std::max(front, one.sequence);
       is_ready &= prepare_front(one.sequence).has_value();
+    } else if (one.what == planned_removal::kind::cold) {
+      is_ready &= unchain_cold() && local_record(one.sequence).has_value();
     } else if (one.sequence >= front && index_.contains(one.sequence)) {
       is_ready &= !pages_.locate(one.sequence).needs_read;
     } else if (one.what == planned_removal::kind::erasure
@@ -153,7 +183,7 @@ bool paged_upkeep::plan_lasts(std::span<const planned_removal> removals) {
   if (index_.marks.live >= index_.resident_from()) return true;
   std::map<std::string_view, std::vector<stream_seq>> planned;
   for (const planned_removal& one : removals)
-    if (one.what != planned_removal::kind::front
+    if (one.what != planned_removal::kind::front && one.what != planned_removal::kind::cold
         && (one.sequence >= index_.marks.next || index_.contains(one.sequence)))
       planned[one.subject].push_back(one.sequence);
   const uint64_t until = index_.steps + steps_of_call;
@@ -204,13 +234,18 @@ walk_outcome paged_upkeep::settle_run(const visited_run& run, stream_seq end) {
   auto e = index_.subjects().find(run.subject());
   if (!e || e->paged == 0 || e->paged_first >= std::min(end, run.last() + 1))
     return walk_outcome::done;
-  if (!run.read(std::max(e->paged_first, settled), end, gone_)) return walk_outcome::miss;
-  invariant(gone_.size() <= e->paged);
-  e->paged -= gone_.size();
+  const bool is_cold = run.is_cold();
+  message_span span = is_cold ? run.cold_messages() : message_span{};
+  if (span.last >= end) span = {}; // the stream begins at this run's first message, or before it
+  if (is_cold) gone_.clear();
+  else if (!run.read(std::max(e->paged_first, settled), end, gone_)) return walk_outcome::miss;
+  invariant(span.messages + gone_.size() <= e->paged);
+  e->paged -= span.messages + gone_.size();
   e->paged_first = std::min(end, run.last() + 1);
   index_.update(run.subject(), *e);
-  if (index_.observer != nullptr && !gone_.empty())
-    index_.steps += index_.observer->on_settled(run.subject(), gone_);
+  if (index_.observer == nullptr) return walk_outcome::done;
+  if (span.messages > 0) index_.steps += index_.observer->on_settled_span(run.subject(), span);
+  if (!gone_.empty()) index_.steps += index_.observer->on_settled(run.subject(), gone_);
   return walk_outcome::done;
 }
 

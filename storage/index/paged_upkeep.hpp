@@ -27,6 +27,7 @@ struct planned_removal {
     message, // remove()
     erasure, // remove() with `erase`, or erase_removed() if the message is gone
     front,   // remove_before()
+    cold,    // a cold_removed; with a sequence, the erasure of that message
   };
   kind what = kind::message;
   stream_seq sequence{};
@@ -46,6 +47,12 @@ public:
                                        const record_spot& record);
   /// Prepares message_index::remove_before(). O(messages of one segment).
   std::optional<segment_rest> prepare_front(stream_seq sequence);
+  /// Prepares message_index::cool(). O(messages of one segment).
+  std::optional<segment_rest> prepare_cut(stream_seq end);
+  /// Takes steps until no chain leads through cold sequences. Returns false, a miss, before that.
+  bool unchain_cold();
+  /// Finds the bytes that a cold message has left in a local segment, as removed_record() does.
+  std::optional<record_spot> local_record(stream_seq sequence);
   /// Prepares the erasure of a removed paged message. `in` is null if no file has it any more.
   std::optional<record_spot> removed_record(stream_seq sequence);
   /// Calls `change`, in which those above do not miss for these removals. Returns false at a miss.
@@ -62,7 +69,8 @@ public:
   }
   /// Returns whether the front has moved so far that look_ahead() is due.
   bool has_to_look_ahead() const {
-    return index_.marks.live >= look_at_ && index_.marks.live + lead < index_.resident_from();
+    return index_.marks.live >= std::max(look_at_, index_.cold_end())
+           && index_.marks.live + lead < index_.resident_from();
   }
   /// Reads slots that lie a little behind the front, so that a limit seldom has to wait for them.
   /// Returns false at a miss, which it does not repeat.
@@ -93,6 +101,7 @@ private:
                                             uint64_t until);
   /// Returns false, which is a miss, if the subject needs further steps.
   bool unchain(std::string_view subject, uint64_t until);
+  std::optional<segment_rest> rest_from(segment& in, stream_seq sequence);
   bool plan_lasts(std::span<const planned_removal> removals);
   walk_outcome settle_run(const visited_run& run, stream_seq end);
 

@@ -22,12 +22,6 @@ namespace troupe::storage {
 
 enum class walk_outcome : uint8_t { done, more, miss };
 
-/// Some messages of one subject.
-struct message_span {
-  uint64_t messages = 0;
-  stream_seq first{}, last{};
-};
-
 /// The run that a walk is visiting. Its *messages* are those of its sequences that are no gaps, and
 /// that the walk has not passed before.
 class visited_run {
@@ -45,14 +39,26 @@ public:
   message_span whole() const { return {run_.count, first(), last()}; }
   uint64_t members() const { return run_.members; }
 
+  bool is_cold() const { return in_.cold != nullptr; }
+  /// Returns all its messages, for the run of a cold segment.
+  message_span cold_messages() const {
+    const auto changed = in_.cold->changed_runs.find(run_.first);
+    const cold_run left = changed == in_.cold->changed_runs.end()
+                              ? cold_run{run_.first, run_.count, run_.first, run_.last}
+                              : changed->second;
+    return {left.messages, in_.index.first() + left.first, in_.index.first() + left.last};
+  }
+
   /// Replaces `out` by its messages from `low` up to but without `high`. Returns false at a miss.
   bool read(stream_seq low, stream_seq high, std::vector<stream_seq>& out) const;
   /// Sums those up, if possible without the postings. Returns nothing at a miss.
   std::optional<message_span> count(stream_seq low, stream_seq high) const {
-    const stream_seq begin = in_.index.first() + run_.first;
-    if (last() < low || begin >= high) return message_span{};
-    if (begin >= std::max(low, from_) && last() < high && !has_removals())
-      return message_span{run_.count, begin, last()};
+    const message_span all = in_.cold
+                                 ? cold_messages()
+                                 : message_span{run_.count, in_.index.first() + run_.first, last()};
+    if (all.messages == 0 || all.last < low || all.first >= high) return message_span{};
+    if (all.first >= std::max(low, from_) && all.last < high && (in_.cold || !has_removals()))
+      return all;
     return count_postings(low, high);
   }
 

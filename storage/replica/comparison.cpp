@@ -40,7 +40,8 @@ result<void> add_sample(const stream_store& store, stream_seq from, stream_seq t
                         transfer_slice& slice) {
   stream_seq newest{};
   const stream_seq end = std::min({theirs, slice.next - 1, store.marks().next - 1}) + 1;
-  for (stream_seq at = store.next_live(from); at < end; at = store.next_live(newest + 1))
+  for (stream_seq at = store.next_live(std::max(from, store.cold_end())); at < end;
+       at = store.next_live(newest + 1))
     newest = store.next_gap(at, end) - 1;
   if (newest == stream_seq{}) return {};
   const auto sample = store.read(newest);
@@ -60,13 +61,15 @@ result<slice_comparison> compare_slice(const stream_store& store, std::string_vi
   while (!slice.empty() && out.difference.empty()) {
     if (auto done = format::take_effect(slice, effect); !done) return done.error();
     if (effect.kind == effect_kind::message) sample = effect.message;
-    if (effect.kind == effect_kind::first) from = std::max(from, effect.message.sequence);
+    if (effect.kind == effect_kind::first || effect.kind == effect_kind::cold_range)
+      from = std::max(from, effect.message.sequence);
     if (effect.kind != effect_kind::gone || !is_behind) continue;
     out.difference = compare_presence(store, from, effect.message.sequence);
     from = std::max(from, end_of(effect.range()));
   }
   if (is_behind && out.difference.empty()) out.difference = compare_presence(store, from, next);
-  if (out.difference.empty() && store.contains(sample.sequence))
+  if (out.difference.empty() && sample.sequence >= store.cold_end()
+      && store.contains(sample.sequence))
     return compare_sample(store, sample);
   return out;
 }

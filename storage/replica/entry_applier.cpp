@@ -1,7 +1,9 @@
 #include "storage/replica/entry_applier.hpp"
 
+#include <format>
 #include <string>
 
+#include "protocol/codec/field_codec.hpp"
 #include "protocol/invariant.hpp"
 
 namespace troupe::storage {
@@ -10,7 +12,10 @@ namespace {
 std::string digest_text(const format::store_digest& digest) {
   return std::to_string(digest.messages) + " messages of " + std::to_string(digest.bytes)
          + " bytes in the sequences " + std::to_string(value(digest.first)) + " to "
-         + std::to_string(value(digest.last));
+         + std::to_string(value(digest.last))
+         + (digest.cold_end == stream_seq{} ? ""
+                                            : std::format(" (cold before {}, rows {:x})",
+                                                          value(digest.cold_end), digest.row_sum));
 }
 
 error lacks_sequences(stream_seq next, stream_seq wanted) {
@@ -34,7 +39,13 @@ result<void> apply_removal(stream_store& store, const message_view& message, boo
 
 format::store_digest digest_of(const stream_store& store) {
   const store_state now = store.totals();
-  return {now.first, now.last, now.messages, now.bytes, now.last_time};
+  return {now.first,
+          now.last,
+          now.messages,
+          now.bytes,
+          now.last_time,
+          store.cold_end(),
+          store.cold_log().progress().row_sum};
 }
 
 result<void> compare_digest(const stream_store& store, const format::store_digest& leader) {
@@ -51,6 +62,17 @@ void set_store_mark(stream_store& store, raft::log_position at,
   else store.set_mark(at);
 }
 
+std::optional<cold_change> cold_change_of(const format::effect& effect) {
+  if (effect.kind != format::effect_kind::cold) return std::nullopt;
+  return decode_fields<cold_change>(effect.message.body);
+}
+
+std::optional<stream_seq> cold_erasure_of(const format::effect& effect) {
+  const auto change = cold_change_of(effect);
+  if (!change || !std::holds_alternative<cold_removed>(*change)) return std::nullopt;
+  return erased_by(*change).value_or(stream_seq{});
+}
+
 std::vector<planned_removal> removals_of(std::string_view entry) {
   using format::effect_kind;
   using kind = planned_removal::kind;
@@ -60,6 +82,7 @@ std::vector<planned_removal> removals_of(std::string_view entry) {
     if (effect.kind == effect_kind::remove) all.push_back({kind::message, m.sequence, m.subject});
     if (effect.kind == effect_kind::erase) all.push_back({kind::erasure, m.sequence, m.subject});
     if (effect.kind == effect_kind::first) all.push_back({kind::front, m.sequence});
+    if (const auto erased = cold_erasure_of(effect)) all.push_back({kind::cold, *erased});
   }
   return all;
 }
@@ -91,6 +114,15 @@ result<void> apply_effect(stream_store& store, const format::effect& effect,
   case effect_kind::first:
     store.remove_before(message.sequence).value();
     return {};
+  case effect_kind::cold: {
+    const auto change = cold_change_of(effect);
+    if (!change) return error{errc::malformed, "the leader has sent a malformed cold change"};
+    store.set_paging(true); // its configuration may lag behind the log
+    const auto missing = store.apply_cold(*change);
+    if (!missing) return missing.error();
+    if (!*missing) return {};
+    return error{errc::malformed, "the leader has sent a cold change in the wrong place"};
+  }
   default:
     return error{errc::malformed, "the leader has sent an effect in the wrong place"};
   }

@@ -24,6 +24,12 @@ result<void> compare_digest(const stream_store& store, const format::store_diges
 /// Takes the last time from the leader too, unless a transfer has brought the store beyond it.
 void set_store_mark(stream_store& store, raft::log_position at, const format::store_digest& leader);
 
+/// Returns nothing unless the effect is a well-formed `cold`.
+std::optional<cold_change> cold_change_of(const format::effect& effect);
+/// Returns the message that a removal of cold messages erases, or else 0; nothing for other
+/// effects.
+std::optional<stream_seq> cold_erasure_of(const format::effect& effect);
+
 /// Lists the removals of an entry, as far as it can be decoded. The views point into it.
 std::vector<planned_removal> removals_of(std::string_view entry);
 

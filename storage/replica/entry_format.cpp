@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/codec/field_codec.hpp"
 #include "storage/bytes.hpp"
 #include "storage/segment/segment_format.hpp"
 
@@ -46,7 +47,14 @@ bool take_effect_fields(byte_reader& in, effect& into) {
   message_view& message = into.message;
   if (into.kind == effect_kind::message) return take_message_fields(in, message);
   if (into.kind == effect_kind::digest) return take_digest_fields(in, into.digest);
-  if (into.kind == effect_kind::consumers) {
+  if (into.kind == effect_kind::cold_digest) {
+    into.kind = effect_kind::digest;
+    if (!take_digest_fields(in, into.digest)) return false;
+    into.digest.cold_end = stream_seq{in.number()};
+    into.digest.row_sum = in.fixed<uint64_t>();
+    return into.digest.cold_end <= into.digest.last + 1;
+  }
+  if (into.kind == effect_kind::consumers || into.kind == effect_kind::cold) {
     message.body = in.sized();
     return true;
   }
@@ -65,6 +73,9 @@ bool take_effect_fields(byte_reader& in, effect& into) {
     message.time = in.fixed<int64_t>();
     message.body = in.sized();
     return are_sequences(message.sequence, 1);
+  case effect_kind::cold_range:
+    into.count = in.number();
+    return message.sequence <= max_sequence;
   case effect_kind::first:
   case effect_kind::needs:
     return are_sequences(message.sequence, 0);
@@ -113,11 +124,25 @@ void put_consumers(std::string& out, std::string_view changes) {
   put_sized(out, changes);
 }
 
+void put_cold(std::string& out, const cold_change& change) {
+  out += static_cast<char>(effect_kind::cold);
+  put_sized(out, encode_fields(change));
+}
+
 void put_digest(std::string& out, const store_digest& digest) {
-  put_kind(out, effect_kind::digest, digest.first);
+  const bool is_cold = digest.cold_end != stream_seq{};
+  put_kind(out, is_cold ? effect_kind::cold_digest : effect_kind::digest, digest.first);
   for (const uint64_t number : {value(digest.last), digest.messages, digest.bytes})
     put_number(out, number);
   put_fixed(out, digest.last_time);
+  if (!is_cold) return;
+  put_number(out, value(digest.cold_end));
+  put_fixed(out, digest.row_sum);
+}
+
+void put_cold_range(std::string& out, cold_range range) {
+  put_kind(out, effect_kind::cold_range, range.end);
+  put_number(out, value(range.mark));
 }
 
 void put_gone(std::string& out, sequence_range gone) {
@@ -130,7 +155,7 @@ void put_needs(std::string& out, stream_seq next) { put_kind(out, effect_kind::n
 result<void> take_effect(std::string_view& bytes, effect& into) {
   byte_reader in{bytes};
   into.kind = in.fixed<effect_kind>();
-  if (into.kind > effect_kind::needs)
+  if (into.kind > effect_kind::cold_range)
     return error{errc::unavailable, "the leader has sent an effect of kind "
                                         + std::to_string(static_cast<unsigned>(into.kind))
                                         + ", which needs a newer release; upgrade this node"};
@@ -138,6 +163,14 @@ result<void> take_effect(std::string_view& bytes, effect& into) {
     return error{errc::malformed, "the leader has sent a malformed effect"};
   bytes = in.rest();
   return {};
+}
+
+std::optional<cold_range> find_cold_range(std::string_view bytes) {
+  effect one;
+  for (int i = 0; i < 3 && !bytes.empty() && take_effect(bytes, one); ++i)
+    if (one.kind == effect_kind::cold_range)
+      return cold_range{one.message.sequence, raft::log_index{one.count}};
+  return std::nullopt;
 }
 
 } // namespace troupe::storage::format

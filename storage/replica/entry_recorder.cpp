@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/invariant.hpp"
 #include "storage/replica/entry_format.hpp"
 
 namespace troupe::storage {
@@ -41,8 +42,23 @@ void entry_recorder::on_id(std::string_view id, stream_seq sequence, int64_t tim
   format::put_id(effects_, id, sequence, time);
 }
 
-std::string entry_recorder::take() {
+void entry_recorder::on_cold(const cold_change& change) {
+  // The change may rely on the front's removal: an order does for an expired row.
   if (first_ != stream_seq{}) format::put_first(effects_, std::exchange(first_, {}));
+  format::put_cold(effects_, change);
+  has_cold_change_ = true;
+  if (std::holds_alternative<cold_stored>(change)) stored_bytes_ = effects_.size();
+  if (!std::holds_alternative<cold_removed>(change)) return;
+  has_cold_removal_ = true;
+  ++paged_removals_;
+  if (const auto erased = erased_by(change)) erased_.push_back(*erased);
+}
+
+std::string entry_recorder::take() {
+  has_cold_removal_ = false;
+  if (first_ != stream_seq{}) format::put_first(effects_, std::exchange(first_, {}));
+  invariant(stored_bytes_ == 0 || stored_bytes_ == effects_.size());
+  stored_bytes_ = 0;
   if (const size_t size = effects_.size(); size > 0)
     expected_bytes_ = std::min(size + size / 8 + entry_end_bytes, most_expected_bytes);
   messages_ = paged_removals_ = 0;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/cold/cold_change.hpp"
 #include "storage/message.hpp"
 #include "storage/sequence_range.hpp"
 
@@ -26,7 +27,11 @@ public:
   /// `next`: what the next message would have got before this call.
   void on_remove_before(stream_seq sequence, stream_seq next);
   void on_id(std::string_view id, stream_seq sequence, int64_t time);
+  void on_cold(const cold_change& change);
 
+  bool has_cold_removal() const { return has_cold_removal_; }
+  /// Returns whether the cold part has changed since the last call.
+  bool take_cold_change() { return std::exchange(has_cold_change_, false); }
   bool empty() const { return effects_.empty() && first_ == stream_seq{}; }
   size_t messages() const { return messages_; }
   /// A follower has the pages for all removals of an entry in memory at once, so they are bounded.
@@ -42,6 +47,8 @@ private:
   /// entry has the same result.
   stream_seq first_{};
   size_t expected_bytes_ = 0, messages_ = 0, paged_removals_ = 0;
+  size_t stored_bytes_ = 0; // of the effect that stores an object, which stays alone
+  bool has_cold_removal_ = false, has_cold_change_ = false;
   std::vector<stream_seq> erased_;
 };
 

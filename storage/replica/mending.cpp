@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "storage/bytes.hpp"
+#include "storage/cold/cold_state.hpp"
 #include "storage/index/index_file.hpp"
 #include "storage/segment/segment_image.hpp"
 #include "storage/segment/segment_walk.hpp"
@@ -71,10 +73,11 @@ class flaw_search {
 public:
   flaw_search(const stream_store& store, const format::store_digest& reached)
       : store_(store), report_(store.recovery()), reached_(reached),
-        live_(std::max({report_.live, reached.first, stream_seq{1}})), lost_(report_.lost) {}
+        front_(std::max({report_.live, reached.first, stream_seq{1}})),
+        live_(std::max(front_, report_.cold.boundary)), lost_(report_.lost) {}
 
   std::vector<segment_flaw> run() {
-    const auto& segments = store_.segments();
+    const auto segments = std::ranges::find(store_.segments(), nullptr, &segment::cold);
     const size_t count = report_.ends.size();
     uint64_t number = 1;
     stream_seq next = live_;
@@ -113,8 +116,8 @@ private:
 
   void add(segment_flaw flaw) {
     flaw.end = std::max({flaw.end, flaw.first, stream_seq{1}});
-    flaw.live = std::min(live_, flaw.end);
-    flaw.first = std::max(flaw.first, flaw.live);
+    flaw.live = std::min(front_, flaw.end);
+    flaw.first = std::max(flaw.first, std::min(live_, flaw.end));
     flaw.missing = ranges_within(lost_, flaw.first, flaw.end);
     flaws_.push_back(std::move(flaw));
   }
@@ -122,12 +125,13 @@ private:
   void end_stream(int64_t last_time) {
     flaws_.back().mark = report_.mark;
     flaws_.back().last_time = last_time;
+    flaws_.back().cold_record = report_.cold.number;
   }
 
   const stream_store& store_;
   const recovery_report& report_;
   const format::store_digest& reached_;
-  const stream_seq live_;
+  const stream_seq front_, live_; // of the stream, and of its local messages
   std::vector<sequence_range> lost_;
   std::vector<segment_flaw> flaws_;
 };
@@ -159,17 +163,21 @@ public:
       return error{errc::malformed, files_.segment_path(flaw_.number) + " would be too large"};
     add_removals(record_kind::removal, removed_);
     add_removals(record_kind::erasure, erased_);
-    if (flaw_.mark != raft::log_position{}) {
-      const std::string mark = format::encode_mark(flaw_.mark);
-      std::string record;
-      format::append_record(record, record_kind::mark,
-                            {flaw_.end - 1, flaw_.last_time, {}, {}, mark}, nullptr);
-      image_.add_record(record);
-    }
+    std::string cold_number;
+    format::put_number(cold_number, flaw_.cold_record);
+    if (flaw_.cold_record != 0) add_statement(record_kind::cold, cold_number);
+    if (flaw_.mark != raft::log_position{})
+      add_statement(record_kind::mark, format::encode_mark(flaw_.mark));
     return image_.write(*files_.system, mended_path(files_, flaw_.number), flaw_.end);
   }
 
 private:
+  void add_statement(format::record_kind kind, std::string_view body) {
+    std::string record;
+    format::append_record(record, kind, {flaw_.end - 1, flaw_.last_time, {}, {}, body}, nullptr);
+    image_.add_record(record);
+  }
+
   result<void> add_old_records() {
     using format::record_kind;
     const auto file = find_segment(files_, flaw_.number);
@@ -232,6 +240,7 @@ result<void> discard_segments(const stream_files& files) {
     if (const uint64_t number = file_number(entry.name, ".seg"); number != 0)
       if (auto done = move_to_quarantine(*files.system, files.segment_path(number)); !done)
         return done;
+  if (auto done = move_to_quarantine(*files.system, files.cold_log_path()); !done) return done;
   if (auto done = files.system->sync_directory(files.directory); !done) return done;
   return set_hole(*files.system, files.directory, hole_kind::consumers);
 }
@@ -261,6 +270,8 @@ result<void> carry_out(const stream_files& files, const mending_order& order) {
     if (auto done = disk.rename(mended_path(files, number), files.segment_path(number));
         !done && done.error().code != errc::not_found)
       return done;
+  if (order.cold_state)
+    if (auto done = install_cold_state(files, *order.cold_state); !done) return done;
   if (order.discards)
     if (auto done = discard_segments(files); !done) return done;
   return disk.sync_directory(files.directory);

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,9 +34,10 @@ struct segment_flaw {
   std::vector<sequence_range> missing{}; // joined
   stream_seq live{};                     // the stream has no message before it
   uint64_t intact = 0;                   // records of messages in the file, from `first` on
-  // These two are for the stream's last segment.
+  // These are for the stream's last segment.
   raft::log_position mark{};
   int64_t last_time = 0;
+  uint64_t cold_record = 0;
 };
 
 /// Of a store that has not changed since it was opened, in their order. `reached`: a state that the
@@ -52,7 +54,8 @@ struct mending_order {
   hole_kind kind = hole_kind::messages;
   std::vector<uint64_t> suspects{}; // the next opening reads these segments, not their summaries
   std::vector<uint64_t> mended{};
-  bool discards = false; // all segments move to the quarantine
+  bool discards = false; // all segments move to the quarantine, and the cold part goes
+  std::shared_ptr<const cold_record> cold_state{}; // a peer's, whose lists are in the folder
 };
 result<void> carry_out(const stream_files& files, const mending_order& order);
 

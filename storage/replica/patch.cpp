@@ -28,9 +28,19 @@ result<store_patch> read_patch(const stream_store& store, sequence_range wanted,
   store_patch patch;
   std::string& bytes = patch.slice.bytes;
   stream_seq& at = patch.slice.next = wanted.first;
+  // The asker of messages needs the rows also for expired ones, or its entries would not fit.
+  const stream_seq front =
+      content == patch_content::messages ? at : store.row_start(store.marks().live);
   for (size_t steps = 0; at < end && steps < most_patch_steps && bytes.size() < most_patch_bytes;
        ++steps) {
-    if (const stream_seq live = std::min(store.next_live(at), end); live > at) {
+    if (at >= front && at < store.cold_end()) {
+      at = std::min(store.cold_end(), end);
+      format::put_cold_range(bytes, {at, store.cold_log().progress().mark});
+      if (content == patch_content::messages) break;
+      continue;
+    }
+    if (const stream_seq live = std::min(at < front ? front : store.next_live(at), end);
+        live > at) {
       const sequence_range lacked = first_unknown(unknown, at, live);
       if (lacked.first == wanted.first) return store_patch{{{}, end_of(lacked), {}}, true};
       if (lacked.first == at) break;
@@ -60,6 +70,9 @@ std::optional<uint64_t> check_patch(std::string_view bytes, sequence_range range
   for (stream_seq next = range.first; !bytes.empty(); ++count) {
     if (!format::take_effect(bytes, effect)) return std::nullopt;
     if (!has_messages && effect.kind == format::effect_kind::id) continue;
+    if (!has_messages && effect.kind == format::effect_kind::cold_range
+        && effect.message.sequence <= end_of(range))
+      continue;
     if (effect.message.sequence < next
         || effect.kind != (has_messages ? format::effect_kind::message : format::effect_kind::gone))
       return std::nullopt;

@@ -1,7 +1,8 @@
 // A patch tells a replica with a hole what a peer has of some sequences.
 //
 // A committed sequence never changes its content and a removed message never returns, so the peer
-// may be ahead or behind.
+// may be ahead or behind. It answers for its cold messages with a `cold_range`, and says nothing of
+// their removals.
 //
 // No I/O that waits. On the stream's reactor.
 #pragma once

@@ -86,6 +86,27 @@ result<std::optional<stream_seq>> replica_files::apply(raft::log_position at,
                                                        const apply_listener& listener) {
   invariant(!is_leading_);
   const auto apply_all = [&] { return apply_whole(at, entry, compares, listener); };
+  // The boundary moves in an entry of its own, which can therefore miss. Applying it again is free.
+  if (entry.starts_with(static_cast<char>(format::effect_kind::cold))
+      && cold_reach_of(store_) < at.index) {
+    store_.set_paging(true);
+    format::effect first;
+    std::string_view rest = entry;
+    const auto change = format::take_effect(rest, first) ? cold_change_of(first) : std::nullopt;
+    if (const auto* stored = change ? std::get_if<cold_stored>(&*change) : nullptr) {
+      auto missing = store_.apply_cold(*change);
+      // A transfer that the leader's front has overtaken ends at its own last message, which may
+      // be within a later row. The leader had dropped that whole row by then.
+      const cold_row& row = stored->row;
+      if (const stream_seq front = store_.marks().live;
+          !missing && !compares && row.number > store_.last_cold_row() && row.first < front
+          && front < row.end && row.end <= store_.marks().next) {
+        if (const auto unread = store_.remove_before(row.end).needs_read) return unread;
+        missing = store_.apply_cold(*change);
+      }
+      if (!missing || *missing) return missing;
+    }
+  }
   if (store_.is_paged() && store_.mark().index < at.index)
     return change_store(removals_of(entry), std::cref(apply_all));
   if (auto done = apply_all(); !done) return done.error();
@@ -109,7 +130,12 @@ result<void> replica_files::apply_whole(raft::log_position at, std::string_view 
     }
     changes_store = store_lacks_it;
     has_erasure_ = has_erasure_ || effect.kind == effect_kind::erase;
-    if (store_lacks_it || effect.kind == effect_kind::id) {
+    const stream_seq erased = cold_erasure_of(effect).value_or(stream_seq{});
+    has_erasure_ = has_erasure_ || erased != stream_seq{};
+    if (effect.kind == effect_kind::cold && at.index <= cold_mark()) {
+      // A peer's state has brought the change, but has left the bytes in a local segment.
+      if (store_lacks_it && erased != stream_seq{}) invariant(!store_.erase_removed(erased));
+    } else if (store_lacks_it || effect.kind == effect_kind::id) {
       if (auto done = apply_effect(store_, effect, listener); !done) return done;
     } else if (effect.kind == effect_kind::message && listener.on_id) {
       // A power cut may keep the removal of a segment's messages, and tear that segment.
@@ -121,7 +147,7 @@ result<void> replica_files::apply_whole(raft::log_position at, std::string_view 
   if (has_consumers_ && !changes.empty() && log_.mark().index < at.index)
     if (auto done = log_.enter(at, changes); !done) return done;
   if (changes_store) set_store_mark(store_, at, effect.digest);
-  if (!compares || store_.mark().index > at.index) return {};
+  if (!compares || cold_reach_of(store_) > at.index) return {};
   return compare_digest(store_, effect.digest);
 }
 

@@ -8,6 +8,7 @@
 // were taken as entries or applied. No I/O that waits. Owned by the stream's reactor.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -19,6 +20,7 @@
 
 #include "protocol/raft/ids.hpp"
 #include "storage/consumer_log.hpp"
+#include "storage/replica/entry_format.hpp"
 #include "storage/replica/entry_recorder.hpp"
 #include "storage/replica/erasure_list.hpp"
 #include "storage/stream_store.hpp"
@@ -49,6 +51,12 @@ struct transfer_slice {
   std::optional<stream_seq> needs_read;
 };
 
+/// Returns the last entry whose cold changes the store is known to have. It has none of a later
+/// one.
+inline raft::log_index cold_reach_of(const stream_store& store) {
+  return std::max(store.mark().index, store.cold_log().progress().mark);
+}
+
 class replica_files {
 public:
   /// The log was opened by `consumer_log::open_replicated`. Both outlive this object. It follows.
@@ -69,6 +77,14 @@ public:
   /// installed.
   bool take_erasure();
 
+  /// Returns the entry up to which the cold part has all changes. After a peer's state it is ahead
+  /// of the other marks, and those entries leave the cold part alone.
+  raft::log_index cold_mark() const { return store_.cold_log().progress().mark; }
+  /// Returns whether the files lack the cold part that a peer's slice or snapshot relies on.
+  bool lacks(const format::cold_range& range) const {
+    return store_.cold_log().record_number() == 0 || cold_reach_of(store_) < range.mark;
+  }
+
   // Leading.
 
   /// Records all changes from now on, and lets the log stage changes of the present consumers.
@@ -79,6 +95,8 @@ public:
   void note_id(std::string_view id, stream_seq sequence, std::int64_t time);
   bool has_message_changes() const;
   bool has_consumer_changes() const;
+  /// Returns whether the cold part has changed since the last call.
+  bool take_cold_change() { return recorder_.take_cold_change(); }
   std::size_t staged_messages() const { return recorder_.messages(); }
   /// All changes since the last call, and a digest of the store. `at`: the entry's position, which
   /// becomes the mark of each file that it changes.
@@ -103,11 +121,13 @@ public:
 
   /// For a follower that has sequences up to `theirs`: of those which are still there, and behind
   /// them the records, up to `last`. Ends at about `most_bytes`, or after a bounded number of
-  /// steps. Errors: a message is damaged or its file cannot be read.
+  /// steps. It has a `cold_range` for cold messages. Errors: a message is damaged or its file
+  /// cannot be read.
   result<transfer_slice> read_slice(stream_seq from, stream_seq theirs, stream_seq last,
                                     std::size_t most_bytes) const;
   /// A bounded step; repeat it with the same slice and `progress`, which begins as 0. The value is
-  /// `more`, `needs_read` of its sequence, or `none` when the slice is done. Errors: `malformed`,
+  /// `more`, `needs_read` of its sequence, or `none` when the slice is done. It is `found` if
+  /// the cold part has to come first. Errors: `malformed`,
   /// also if the store lacks what the slice takes for granted; a file cannot be read.
   result<search_result> apply_slice(std::string_view slice, std::uint64_t& progress,
                                     const apply_listener& listener);

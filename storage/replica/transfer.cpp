@@ -44,9 +44,11 @@ result<search_result> apply_gone(stream_store& store, sequence_range gone, uint3
   const stream_seq end = end_of(gone);
   if (gone.first > marks.next) return lacks_earlier_slice(marks.next);
   if (gone.first <= marks.live)
-    if (const auto missing = store.remove_before(end).needs_read)
+    if (const auto missing = store.remove_before(store.row_start(end)).needs_read)
       return search_result{outcome::needs_read, *missing};
-  for (stream_seq at = store.next_live(gone.first + std::min<uint64_t>(done, gone.count));
+  // Cold messages go only by their entries.
+  const stream_seq from = gone.first + std::min<uint64_t>(done, gone.count);
+  for (stream_seq at = store.next_live(std::max(from, store.cold_end()));
        at < std::min(end, marks.next); at = store.next_live(at)) {
     done = static_cast<uint32_t>(std::min<uint64_t>(at - gone.first, UINT32_MAX));
     if (++steps > most_applied_steps) return search_result{outcome::more, at};
@@ -76,10 +78,14 @@ result<transfer_slice> replica_files::read_slice(stream_seq from, stream_seq the
                                                  stream_seq last, std::size_t most_bytes) const {
   const stream_marks& marks = store_.marks();
   invariant(last < marks.next);
-  const stream_seq end = last + 1, first = std::min(marks.live, end);
+  const stream_seq end = last + 1, first = std::min(store_.row_start(marks.live), end);
   transfer_slice slice;
   stream_seq& at = slice.next = std::max(from, first);
   format::put_first(slice.bytes, first);
+  if (const stream_seq local = std::min(store_.cold_end(), end); at < local) {
+    format::put_cold_range(slice.bytes, {local, cold_mark()});
+    at = local;
+  }
   if (at < end) format::put_needs(slice.bytes, std::max(at, std::min(theirs, last) + 1));
   for (size_t steps = 0; at < end && steps < most_slice_steps; ++steps) {
     if (steps > 0 && slice.bytes.size() >= most_bytes) break;
@@ -129,8 +135,14 @@ result<search_result> replica_files::apply_slice(std::string_view slice, std::ui
       step = *removal;
       if (step.what != search_result::outcome::none) break;
     } else if (effect.kind == format::effect_kind::first) {
-      if (const auto missing = store_.remove_before(effect.message.sequence).needs_read) {
+      const stream_seq first = store_.row_start(effect.message.sequence);
+      if (const auto missing = store_.remove_before(first).needs_read) {
         step = {search_result::outcome::needs_read, *missing};
+        break;
+      }
+    } else if (effect.kind == format::effect_kind::cold_range) {
+      if (effect.message.sequence > store_.marks().next) {
+        step.what = search_result::outcome::found;
         break;
       }
     } else if (auto done = apply_slice_effect(store_, effect, listener); !done) {
@@ -146,14 +158,19 @@ std::string replica_files::snapshot() const {
   std::string bytes;
   format::put_consumers(bytes, encode_consumers(entries()));
   format::put_digest(bytes, digest_of(store_));
+  if (store_.cold_log().record_number() > 0)
+    format::put_cold_range(bytes, {store_.cold_end(), cold_mark()});
   return bytes;
 }
 
 result<std::optional<stream_seq>> replica_files::install(raft::log_position at,
                                                          std::string_view snapshot) {
-  format::effect consumers, end;
+  const auto cold = format::find_cold_range(snapshot);
+  if (cold && lacks(*cold)) return error{errc::malformed, "the transfer lacks its cold messages"};
+  format::effect consumers, end, range;
   for (format::effect* effect : {&consumers, &end})
     if (auto done = format::take_effect(snapshot, *effect); !done) return done.error();
+  if (cold) (void)format::take_effect(snapshot, range);
   if (consumers.kind != format::effect_kind::consumers || end.kind != format::effect_kind::digest
       || !snapshot.empty())
     return error{errc::malformed, "the leader has sent a malformed snapshot"};
@@ -162,7 +179,8 @@ result<std::optional<stream_seq>> replica_files::install(raft::log_position at,
   consumer_replay theirs;
   if (auto done = theirs.apply_entry(consumers.message.body); !done) return done.error();
   const std::vector<listed_erasure> erasures = listed_erasures(theirs);
-  std::vector<planned_removal> removals{{planned_removal::kind::front, end.digest.first}};
+  const stream_seq first = store_.row_start(end.digest.first);
+  std::vector<planned_removal> removals{{planned_removal::kind::front, first}};
   // The store's mark and its erasures survive a crash together. The node's log may still have a
   // message that the store has erased.
   for (const listed_erasure& one : erasures)
@@ -172,7 +190,7 @@ result<std::optional<stream_seq>> replica_files::install(raft::log_position at,
     if (auto done = log_.install(at, consumers.message.body); !done) return done;
     has_consumers_ = true;
     has_erasure_ = has_erasure_ || !erasures.empty();
-    store_.remove_before(end.digest.first).value();
+    store_.remove_before(first).value();
     for (const planned_removal& one : std::span{removals}.subspan(1))
       invariant(!store_.erase_removed(one.sequence));
     set_store_mark(store_, at, end.digest);

@@ -7,6 +7,7 @@
 #include "protocol/compress/crc32c.hpp"
 #include "protocol/compress/s2_block.hpp"
 #include "protocol/compress/snappy_block.hpp"
+#include "protocol/invariant.hpp"
 #include "storage/bytes.hpp"
 #include "storage/segment/segment_format.hpp"
 
@@ -18,13 +19,6 @@ constexpr size_t max_stored_chunk = 2 * compressed_chunk_bytes;
 size_t table_entry(size_t chunk) { return format::header_bytes + chunk * sizeof(uint32_t); }
 
 std::string chunk_context(size_t chunk) { return "chunk " + std::to_string(chunk); }
-
-std::string_view stored_chunk(std::string_view stored, size_t chunk) {
-  if (table_entry(chunk + 2) > stored.size()) return {};
-  const size_t begin = format::get<uint32_t>(&stored[table_entry(chunk)]);
-  const size_t end = format::get<uint32_t>(&stored[table_entry(chunk + 1)]);
-  return stored.substr(std::min(begin, stored.size()), std::min(end - begin, max_stored_chunk));
-}
 
 class chunked_file final : public file {
 public:
@@ -41,7 +35,8 @@ public:
         if (got > 0 && mode == wait_mode::no_wait) break;
         return done.error();
       }
-      if (!expand(chunk, bytes, plain)) plain.assign(compressed_chunk_bytes, '\xff');
+      if (!expand_chunk(chunk, bytes, size_, key_.get(), plain))
+        plain.assign(compressed_chunk_bytes, '\xff');
       got += plain.copy(to + got, size - got, (offset + got) % compressed_chunk_bytes);
     }
     return got;
@@ -73,27 +68,47 @@ private:
     return read_stored(bytes, std::min(end - begin, max_stored_chunk), begin, mode);
   }
 
-  bool expand(size_t chunk, std::string& bytes, std::string& plain) const {
-    if (bytes.size() < sizeof(uint32_t)) return false;
-    const auto sum = format::get<uint32_t>(&bytes[bytes.size() - sizeof(uint32_t)]);
-    bytes.resize(bytes.size() - sizeof sum);
-    if (sum != crc32c(bytes) || (key_ && !key_->decrypt_all(bytes, chunk_context(chunk))))
-      return false;
-    const size_t size =
-        std::min<uint64_t>(compressed_chunk_bytes, size_ - chunk * compressed_chunk_bytes);
-    format::byte_reader in{bytes};
-    plain.resize(size + s2_block_slack);
-    if (in.number() != size || !decode_s2_block(in.rest(), plain.data(), size)) return false;
-    plain.resize(size);
-    return true;
-  }
-
   std::shared_ptr<file> stored_;
   uint64_t size_;
   data_key_ptr key_;
 };
 
 } // namespace
+
+std::string_view stored_chunk(std::string_view stored, size_t chunk) {
+  if (table_entry(chunk + 2) > stored.size()) return {};
+  const size_t begin = format::get<uint32_t>(&stored[table_entry(chunk)]);
+  const size_t end = format::get<uint32_t>(&stored[table_entry(chunk + 1)]);
+  return stored.substr(std::min(begin, stored.size()), std::min(end - begin, max_stored_chunk));
+}
+
+bool expand_chunk(size_t chunk, std::string& stored, uint64_t plain_bytes, const data_key* key,
+                  std::string& plain) {
+  if (stored.size() < sizeof(uint32_t)) return false;
+  const auto sum = format::get<uint32_t>(&stored[stored.size() - sizeof(uint32_t)]);
+  stored.resize(stored.size() - sizeof sum);
+  if (sum != crc32c(stored) || (key != nullptr && !key->decrypt_all(stored, chunk_context(chunk))))
+    return false;
+  const size_t size =
+      std::min<uint64_t>(compressed_chunk_bytes, plain_bytes - chunk * compressed_chunk_bytes);
+  format::byte_reader in{stored};
+  plain.resize(size + s2_block_slack);
+  if (in.number() != size || !decode_s2_block(in.rest(), plain.data(), size)) return false;
+  plain.resize(size);
+  return true;
+}
+
+std::string expand_part(std::string_view stored, uint64_t plain_bytes, const data_key* key,
+                        size_t offset, size_t size) {
+  std::string part, plain;
+  while (part.size() < size) {
+    const size_t at = offset + part.size(), chunk = at / compressed_chunk_bytes;
+    std::string bytes{stored_chunk(stored, chunk)};
+    invariant(expand_chunk(chunk, bytes, plain_bytes, key, plain));
+    part.append(plain, at % compressed_chunk_bytes, size - part.size());
+  }
+  return part;
+}
 
 std::string recompress_part(std::string_view stored, std::string_view plain, size_t offset,
                             size_t size, const data_key* key) {

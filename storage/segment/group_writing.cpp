@@ -28,6 +28,7 @@ public:
       copy.gaps = in->gaps;
       copy.pages = in->pages;
       copy.messages = in->messages;
+      if (in->cold) copy.cold = std::make_shared<cold_part>(*in->cold);
     }
   }
 

@@ -1,7 +1,8 @@
 // One segment of a stream, as its store knows it.
 //
 // A *resident* segment has a slot in memory for each message. A *paged* one has only its totals and
-// its gaps there, and the rest in the pages of its index file.
+// its gaps there, and the rest in the pages of its index file. A *cold* one is a paged one whose
+// records, slots and postings are in an object of the cold store.
 #pragma once
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/cold/cold_part.hpp"
 #include "storage/files/shared_file.hpp"
 #include "storage/index/gap_set.hpp"
 #include "storage/segment/segment_format.hpp"
@@ -33,10 +35,12 @@ struct segment {
   void set_stored(uint64_t size) {
     end = written = durable = file->end = file->durable = file->allocated = size;
   }
+  /// Returns the first sequence that it answers for. Distances count from that of its index.
+  stream_seq first() const { return std::max(index.first(), cut); }
   bool is_paged() const { return gaps != nullptr; }
   bool has_encrypted_records() const { return is_encrypted && !is_compressed; }
   /// Another thread may read its file as a whole.
-  bool is_settled() const { return file && durable >= end && !is_damaged; }
+  bool is_settled() const { return file && !cold && durable >= end && !is_damaged; }
   /// Removed messages, and the frames and removals around them.
   uint64_t wasted() const {
     return is_copy && record_bytes == bytes ? 0 : end - std::min(end, live_record_bytes);
@@ -54,6 +58,8 @@ struct segment {
   std::shared_ptr<const index_file> pages;
   std::shared_ptr<const index_file> new_pages; // that a compaction has written, until they are used
   std::shared_ptr<group_list> group;           // shared with its neighbours; may be null
+  std::shared_ptr<cold_part> cold;
+  stream_seq cut{}; // its messages before this sequence have become cold
 
   uint64_t end = 0;     // of what is staged
   uint64_t written = 0; // up to here the file may be read
@@ -71,6 +77,13 @@ struct segment {
   bool keeps_index_file = false; // after the segment's own file, until it is settled
   bool is_encrypted, is_compressed, is_copy;
 };
+
+/// Returns the gaps of a paged segment for a change, after a copy if others share them.
+inline gap_set& own_gaps(segment& in) {
+  // Dropping this copy orders the reads of other threads before the change; use_count() does not.
+  if (std::shared_ptr(in.gaps).use_count() > 2) in.gaps = std::make_shared<gap_set>(*in.gaps);
+  return const_cast<gap_set&>(*in.gaps); // no set is made as a constant
+}
 
 /// Where the record of a message stands.
 struct record_spot {

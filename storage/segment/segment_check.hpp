@@ -1,5 +1,5 @@
 // Reads one segment of an open store and checks all its sums and its index file, for the scrubber.
-// A group list is checked with its first member.
+// A group list is checked with its first member, and `cold.log` with the first local segment.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,9 @@ namespace troupe::storage {
 
 class segment_check {
 public:
-  /// On the store's thread, while no job replaces a file or erases.
-  segment_check(stream_files files, std::shared_ptr<const segment> in);
+  /// On the store's thread, while no job replaces a file or erases. `cold.log` has to reach
+  /// `cold_record`, unless that is 0.
+  segment_check(stream_files files, std::shared_ptr<const segment> in, uint64_t cold_record = 0);
 
   /// On a thread that may wait.
   void run();
@@ -32,7 +33,7 @@ private:
   std::shared_ptr<const segment> in_;
   std::shared_ptr<const index_file> pages_;
   std::shared_ptr<const index_file> group_; // the list of the group that begins with this segment
-  uint64_t number_, durable_;
+  uint64_t number_, durable_, cold_record_;
   size_t erasures_;
   bool has_verdict_ = false, is_damaged_ = false;
 };

@@ -24,8 +24,8 @@ constexpr size_t many_segments = 8;
 /// room waits for that. Copies would write each of its messages about once more.
 bool awaits_removal(const message_index& index, const segment& in, const copy_options& options) {
   constexpr uint64_t long_stream_segments = 16;
-  return in.index.first() < index.marks.live && options.parts <= space_rule{}.parts
-         && in.end * long_stream_segments < index.bytes()
+  return in.index.first() < index.local_from() && options.parts <= space_rule{}.parts
+         && in.end * long_stream_segments < index.bytes() - index.cold_totals().bytes
          && (!options.compress || in.is_compressed);
 }
 
@@ -60,18 +60,18 @@ public:
     header_.stream_id = options.stream_id;
     header_.number = segments[begin]->number;
     header_.last_number = segments[end - 1]->last_number;
-    header_.first = segments[begin]->index.first();
+    header_.first = segments[begin]->first();
     header_.codec = options.compress ? 1 : 0;
     header_.salt = options.salt;
-    clean_ = {{{}, value(index.marks.live)}, {header_.first, end_ - header_.first}};
-    for (size_t i = 0; i < begin; ++i) {
+    clean_ = {{{}, value(index.local_from())}, {header_.first, end_ - header_.first}};
+    for (auto i = static_cast<size_t>(index.first_local() - segments.begin()); i < begin; ++i) {
       const segment& in = *segments[i];
       if (in.record_bytes == in.bytes && !in.is_damaged)
         clean_.push_back({in.index.first(), segments[i + 1]->index.first() - in.index.first()});
     }
     join_ranges(clean_);
     for (size_t i = begin; i < end; ++i)
-      add_source(segments[i], index.marks.live);
+      add_source(segments[i], index.local_from());
   }
 
   result<void> run() override {
@@ -100,7 +100,9 @@ public:
     const auto at = std::find(segments.begin(), segments.end(), sources_.front().in);
     bool is_usable = is_written_ && at != segments.end();
     for (const source& from : sources_) {
-      const bool is_unchanged = from.in->file && from.in->erasures == from.erasures;
+      const bool is_unchanged = from.in->file && from.in->erasures == from.erasures
+                                && from.in->cut == from.cut
+                                && !std::ranges::contains(index.cooled, from.in);
       from.in->is_damaged = from.is_damaged && is_unchanged;
       if (is_unchanged) report_damaged_messages(files_, index, *from.in, from.damage);
       is_usable = is_usable && is_unchanged;
@@ -134,6 +136,7 @@ private:
     bool is_damaged = false;
     std::vector<segment_damage> damage{};
     std::shared_ptr<const gap_set> gaps{}; // of a paged one: copy() makes `live` from them
+    stream_seq cut{};
   };
 
   std::string new_path() const { return files_.segment_path(header_.number) + ".tmp"; }
@@ -141,6 +144,7 @@ private:
   void add_source(const std::shared_ptr<segment>& in, stream_seq live) {
     source& from = sources_.emplace_back(source{in, in->number, in->erasures, {}, false});
     from.gaps = in->gaps;
+    from.cut = in->cut;
     if (from.gaps) return;
     from.live.reserve(in->messages);
     const segment_index& index = in->index;
@@ -207,7 +211,7 @@ private:
   void add_other(const segment_walk& walk) {
     using format::record_kind;
     const record_kind kind = walk.record.kind;
-    if (kind > record_kind::ids) image_->add_record(walk.bytes);
+    if (kind > record_kind::cold) image_->add_record(walk.bytes);
     if (kind != record_kind::removal && kind != record_kind::erasure) return;
     auto& all = kind == record_kind::removal ? removed_ : erased_;
     if (const auto ranges = format::decode_ranges(walk.record.message.body))
@@ -231,7 +235,7 @@ private:
       fresh->last_time = std::max(fresh->last_time, from.in->last_time);
       if (pages_) continue;
       auto item = from.live.begin();
-      for (size_t slot = 0; slot < old.slots(); ++slot) {
+      for (size_t slot = old.find_from(header_.first); slot < old.slots(); ++slot) {
         const stream_seq sequence = old.sequence(slot);
         if (item != from.live.end() && item->sequence == sequence) {
           fresh->index.push(sequence, item->offset, item->size, old.has_headers(slot));
@@ -281,10 +285,11 @@ private:
 
 std::shared_ptr<compaction> plan_copy(const stream_files& files, const message_index& index,
                                       const copy_options& options) {
-  if (index.is_unsettled()) return nullptr;
+  if (index.is_unsettled() || index.has_cold_chains()) return nullptr;
   const auto& segments = index.segments;
   for (unsigned parts = 2; parts <= options.parts; parts *= 2)
-    for (size_t begin = 0; begin + 1 < segments.size(); ++begin) {
+    for (auto begin = static_cast<size_t>(index.first_local() - segments.begin());
+         begin + 1 < segments.size(); ++begin) {
       if (segments[begin + 1]->index.first() <= index.marks.live) continue;
       if (awaits_removal(index, *segments[begin], options)) continue;
       if (const size_t end = end_of_run(index, begin, options, parts); end > begin)

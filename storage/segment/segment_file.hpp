@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <format>
 #include <functional>
 #include <memory>
 #include <string>
@@ -18,6 +19,7 @@
 
 namespace troupe::storage {
 
+struct cold_access;
 class file_opener;
 class page_cache;
 
@@ -34,7 +36,9 @@ struct stream_files {
   std::function<void(const std::string& path)> on_bad_index{};
   /// Expires when the store closes. From then on the files may belong to another one.
   std::weak_ptr<const void> owner{};
-  std::shared_ptr<file_opener> opener{}; // as in store_options
+  std::shared_ptr<file_opener> opener{}; // these as in store_options
+  std::shared_ptr<const cold_access> cold{};
+  bool has_peers = false;
 
   std::string segment_path(uint64_t number) const {
     return directory + "/" + std::to_string(number) + ".seg";
@@ -56,7 +60,19 @@ struct stream_files {
     return {index_path(number), summary_path(number)};
   }
 
+  std::string cold_log_path() const { return directory + "/cold.log"; }
+  /// Returns the name of the file with a cold segment's list of subjects.
+  std::string list_path(uint64_t salt) const {
+    return std::format("{}/{:016x}.list", directory, salt);
+  }
+
   static constexpr uint64_t index_numbers = 1'000'000'000'000'000;
+  /// A cold segment has this number plus that of its row.
+  static constexpr uint64_t cold_numbers = index_numbers / 2;
+  /// Orders the numbers of segments or groups: cold ones come first.
+  static constexpr uint64_t rank_of(uint64_t number) {
+    return number > cold_numbers ? number - cold_numbers : number + cold_numbers;
+  }
 };
 
 struct segment_file {

@@ -83,8 +83,9 @@ enum class record_kind : uint8_t {
   encrypted = 4, // a message whose texts are encrypted and followed by a seal
   // A reader passes over kinds from 8 on that it does not know, and refuses the others.
   optional = 8,
-  mark = 8, // the body names the last entry of a replicated stream that has changed it
-  ids = 9,  // the body has message ids that no message of the segments carries
+  mark = 8,  // the body names the last entry of a replicated stream that has changed it
+  ids = 9,   // the body has message ids that no message of the segments carries
+  cold = 10, // the body has the number of the last record of `cold.log` that counts
 };
 
 struct record {
@@ -110,6 +111,12 @@ void append_record(std::string& out, record_kind kind, const message_view& messa
 bool open_message(record& found, char* bytes, const data_key* key);
 /// Nothing if the bytes do not begin with an intact record.
 std::optional<record> decode_record(std::string_view bytes);
+/// Returns the time in the first `record_bytes` of an intact record.
+inline int64_t time_of_record(std::string_view head) {
+  int64_t time = 0;
+  std::memcpy(&time, head.data() + 16, sizeof time);
+  return time;
+}
 /// Overwrites the texts of a record with zeros, makes it a skip and mends its sum.
 void blank_record(std::span<char> bytes);
 /// What a damaged record says of itself; the caller has to find out if it is true.

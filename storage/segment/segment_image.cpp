@@ -48,14 +48,18 @@ void segment_image::close_frame() {
   body_.clear();
 }
 
-result<void> segment_image::write(file_system& files, const std::string& path, stream_seq end) {
+std::string segment_image::finish(stream_seq end) {
   frame_.next = end;
   frame_.closes_segment = true;
   close_frame();
   header.complete_bytes = out_.size();
   format::encode_header(header, out_.data());
-  const std::string bytes =
-      header.codec != 0 ? compress_segment(out_, key_.get()) : std::move(out_);
+  return std::move(out_);
+}
+
+result<void> segment_image::write(file_system& files, const std::string& path, stream_seq end) {
+  std::string bytes = finish(end);
+  if (header.codec != 0) bytes = compress_segment(bytes, key_.get());
   auto created = files.create(path);
   if (!created) return created.error();
   if (auto done = write_part(**created, 0, bytes); !done) return done;

@@ -21,12 +21,16 @@ public:
   /// `live`: the stream's first message, as its frames are to say.
   segment_image(const format::segment_header& first, stream_seq live, data_key_ptr key);
 
+  void reserve(size_t bytes) { out_.reserve(bytes); }
   /// In the order of their sequences.
   record_place add_message(const message_view& message);
   void add_record(std::string_view encoded);
   /// Behind the messages. `end`: where the next segment begins.
   void add_removals(format::record_kind kind, std::span<const sequence_range> joined,
                     stream_seq end);
+  /// Ends the image, and returns it as it is before any compression.
+  std::string finish(stream_seq end);
+  const data_key* key() const { return key_.get(); }
   /// Ends the image. The file is durable, but not its name.
   result<void> write(file_system& files, const std::string& path, stream_seq end);
 

@@ -91,6 +91,8 @@ private:
     format::record& record = walk_.record;
     const message_view& message = record.message;
     if (record.kind == record_kind::mark) return add_mark(message);
+    if (std::string_view body = message.body; record.kind == record_kind::cold)
+      out_.cold_record = format::take_number(body).value_or(0);
     if (record.kind == record_kind::ids)
       out_.newest_with_headers = std::max(out_.newest_with_headers, message.time);
     if (record.kind >= record_kind::optional) return true;

@@ -39,6 +39,7 @@ struct segment_summary {
   bool is_closed = false;
   stream_marks marks;
   std::optional<raft::log_position> mark; // the last one
+  uint64_t cold_record = 0;               // likewise; 0 if there is none
   int64_t newest = 0;                     // the highest time of a message
   int64_t newest_with_headers = never;    // ... of one with headers, or of a record of ids
   std::vector<sequence_range> removed;    // joined; here or in earlier segments

@@ -55,7 +55,13 @@ public:
     // Later files go first, so that a crash in between changes nothing.
     if (auto done = remove_others(*entries); !done) return done.error();
     if (auto done = make_durable(); !done) return done.error();
-    return repaired_segments{std::move(segments_), cut_bytes_, is_vouched_, std::move(groups_)};
+    repaired_segments found{std::move(segments_), cut_bytes_, is_vouched_, std::move(groups_)};
+    for (const directory_entry& entry : *entries) {
+      std::string path = files_.directory + "/" + entry.name;
+      found.has_cold_log |= path == files_.cold_log_path();
+      if (path.ends_with(".list")) found.lists.insert(std::move(path));
+    }
+    return found;
   }
 
 private:
@@ -158,7 +164,8 @@ private:
       }
       const bool stays = kept.contains(file_number(name, ".seg")) && kept.contains(summary)
                          && (summary == 0 || summary != *kept.rbegin())
-                         && !name.ends_with(".seg.new") && !name.ends_with(".tmp");
+                         && !name.ends_with(".seg.new") && !name.ends_with(".list.new")
+                         && !name.ends_with(".tmp");
       if (stays) continue;
       if (auto done = files_.system->remove(files_.directory + "/" + name); !done) return done;
     }

@@ -8,6 +8,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "protocol/result.hpp"
@@ -20,6 +22,8 @@ struct repaired_segments {
   uint64_t cut_bytes = 0;
   bool is_vouched = true;         // no record stands behind the last durable offset
   std::vector<uint64_t> groups{}; // whose lists are there; they may be stale
+  std::set<std::string> lists{};  // the paths of the cold segments' list files, likewise
+  bool has_cold_log = false;
 };
 
 /// Also removes unfinished and replaced files. Changes nothing if it refuses a file.

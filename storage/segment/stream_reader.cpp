@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/invariant.hpp"
+#include "storage/cold/cold_object.hpp"
 #include "storage/files/deferred_file.hpp"
 #include "storage/segment/compressed_segment.hpp"
 
@@ -50,6 +51,7 @@ struct segment_source {
 } // namespace
 
 result<std::shared_ptr<file>> open_segment(const stream_files& files, const segment& in) {
+  if (in.cold) return std::shared_ptr<file>{in.cold->object};
   segment_source source{.system = files.system,
                         .path = files.segment_path(in.number),
                         .temporary_path = in.temporary_path,
@@ -69,6 +71,7 @@ result<std::shared_ptr<file>> open_segment(const stream_files& files, const segm
 }
 
 result<std::shared_ptr<file>> stream_reader::file_of(const segment& in) {
+  if (in.cold) return open_segment(files_, in);
   for (const open_file& one : open_)
     if (one.known == in.file.get() && !one.of.expired())
       if (auto handle = one.handle.lock()) return handle;
@@ -99,7 +102,9 @@ void stream_reader::close_removed() {
 void stream_reader::forget_removed() {
   const auto& segments = index_.segments;
   std::erase_if(windows_, [&](const window& w) {
-    const auto at = std::ranges::lower_bound(segments, w.number, {}, &segment::number);
+    const auto at =
+        std::ranges::lower_bound(segments, stream_files::rank_of(w.number), {},
+                                 [](const auto& in) { return stream_files::rank_of(in->number); });
     return at == segments.end() || (*at)->salt != w.salt || !(*at)->file;
   });
   last_window_ = 0;
@@ -114,6 +119,7 @@ result<place> stream_reader::place_of(stream_seq sequence) {
   const data_key_ptr key = at.in->has_encrypted_records() ? files_.key : nullptr;
   if (const auto* near = writer_.recent(*at.in, offset, size))
     return place{near->data, offset - near->offset, size, sequence, key};
+  if (at.in->cold) pages_.note_cold_miss(*at.in, sequence); // the read of the place may miss
   auto from = file_of(*at.in);
   if (!from) return from.error();
   return place{*from, offset, size, sequence, key};
@@ -151,6 +157,7 @@ result<message_view> stream_reader::read(stream_seq sequence, const record_spot&
   if (const auto* near = writer_.recent(*at.in, offset, size))
     return read_message({near->data->data.get() + (offset - near->offset), size}, sequence, key,
                         buffer_);
+  if (at.in->cold) return read_cold(sequence, at);
   const auto bytes = fetch(*at.in, offset, size);
   if (!bytes && bytes.error().code != errc::unavailable) {
     index_.suspect(*at.in);
@@ -161,6 +168,16 @@ result<message_view> stream_reader::read(stream_seq sequence, const record_spot&
   if (!message) index_.suspect(*at.in);
   if (!message && files_.on_lost) files_.on_lost({sequence, 1});
   return message;
+}
+
+result<message_view> stream_reader::read_cold(stream_seq sequence, const record_spot& at) {
+  if (const carried_message* const copy = at.in->cold->object->row().find_carried(sequence))
+    if (auto message = read_message(copy->record, sequence, nullptr, buffer_)) return message;
+  if (const auto bytes = fetch(*at.in, at.offset, at.size))
+    if (auto message = read_message(*bytes, sequence, nullptr, buffer_)) return message;
+  // The prefetch reports what is wrong. No reader may pass over the message.
+  pages_.note_cold_miss(*at.in, sequence);
+  return error{errc::unavailable, "would wait"};
 }
 
 bool stream_reader::follows_single_read(position begin, size_t size) {

@@ -87,6 +87,7 @@ private:
   result<std::string_view> fetch(const segment& in, uint64_t offset, size_t size);
   window& window_for(const segment& in, uint64_t offset, size_t size);
   size_t free_window();
+  result<message_view> read_cold(stream_seq sequence, const record_spot& at);
   bool follows_single_read(position begin, size_t size);
 
   const stream_files& files_;

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <span>
 #include <utility>
 
 #include "protocol/invariant.hpp"
+#include "storage/cold/cold_object.hpp"
+#include "storage/cold/cold_segments.hpp"
 #include "storage/index/group_list.hpp"
 #include "storage/index/index_builder.hpp"
 #include "storage/index/paged_builder.hpp"
@@ -20,7 +23,7 @@ class stream_recovery {
 public:
   stream_recovery(const stream_files& files, open_mode mode, message_index& index,
                   const message_visitor& known, page_reader* pages)
-      : files_(files), mode_(mode), index_(index), builder_(index), known_(known) {
+      : files_(files), mode_(mode), index_(index), builder_(index), known_(known), pages_(pages) {
     if (pages != nullptr) paged_.emplace(index, *pages);
   }
 
@@ -29,28 +32,34 @@ public:
     if (!found) return found.error();
     report_.cut_bytes = found->cut_bytes;
     report_.is_vouched = found->is_vouched;
-    if (found->segments.empty()) return std::move(report_);
-    first_ = index_.marks.live = index_.marks.next = found->segments.front().header.first;
+    if (!found->segments.empty())
+      first_ = index_.marks.live = index_.marks.next = found->segments.front().header.first;
     for (segment_file& file : found->segments) {
       if (files_.key && mode_ == open_mode::serve && (file.header.cipher == 0 || !file.has_header))
         if (auto done = encrypt_segment(files_, file); !done) return done.error();
       if (auto done = add_segment(file, &file == &found->segments.back()); !done)
         return done.error();
     }
+    if (auto done = read_cold_log(found->has_cold_log, found->lists); !done) return done.error();
+    const stream_seq local_from = std::max(live_, report_.cold.boundary);
+    if (found->segments.empty() && local_from == stream_seq{}) return std::move(report_);
     join_ranges(erased_);
     const auto again = [&](size_t position) {
       return summary_of(found->segments[position], *index_.segments[position]);
     };
-    if (auto done = remove_paged({{}, value(live_)}); !done) return done.error();
-    if (auto done = builder_.finish(live_, again); !done) return done.error();
-    if (auto done = add_paged_subjects(found->groups); !done) return done.error();
+    if (auto done = remove_paged({{}, value(local_from)}); !done) return done.error();
+    const stream_seq cold_from = local_from > live_ ? live_ : format::max_sequence;
+    if (auto done = builder_.finish(local_from, again, cold_from); !done) return done.error();
     report_.live = live_;
     report_damage();
     if (auto done = find_unerased(); !done) return done.error();
+    if (auto done = add_cold_segments(found->lists); !done) return done.error();
+    if (auto done = add_paged_subjects(found->groups); !done) return done.error();
     // After all pages: a bad one may call for another start, and the visitor hears of a message
     // once.
     if (auto done = visit_segments(); !done) return done.error();
     if (auto done = erase_again(); !done) return done.error();
+    if (found->segments.empty()) return std::move(report_);
     const segment& last = *index_.segments.back();
     report_.needs_new_segment |= last.is_damaged || last.is_paged();
     return std::move(report_);
@@ -89,6 +98,8 @@ private:
     report_.has_id_files |= summary->has_id_files;
     live_ = std::max(live_, summary->marks.live);
     report_.mark = summary->mark.value_or(report_.mark);
+    cold_record_ = std::max(cold_record_, summary->cold_record);
+    report_.cold_record_in_last_segment = summary->cold_record;
     report_.is_mark_in_last_segment = summary->mark.has_value();
     for (const segment_damage& damage : summary->damage)
       damage_.emplace_back(in.get(), damage);
@@ -124,6 +135,88 @@ private:
 
   result<void> remove_paged(sequence_range range) {
     return paged_ ? paged_->remove(range) : result<void>{};
+  }
+
+  /// Goes on without the cold messages, which a peer has to send.
+  void leave_cold_part(std::string why) {
+    report_.notes.push_back(std::move(why));
+    report_.lacks_cold_log = true;
+    report_.cold.rows.clear();
+    report_.cold.boundary = {};
+    report_.cold.number = std::max(report_.cold.number, cold_record_);
+    live_ = std::max(live_, first_);
+  }
+
+  /// A replica asks a peer for the lists that the cold store does not give.
+  void fetch_missing_lists(const std::set<std::string>& lists) {
+    for (const auto& [number, state] : report_.cold.rows)
+      if (!lists.contains(files_.list_path(state.row.salt)))
+        if (const auto in = open_cold_segment(files_, index_, state.row); !in)
+          return leave_cold_part(in.error().context);
+  }
+
+  result<void> read_cold_log(bool is_there, const std::set<std::string>& lists) {
+    if (!is_there && cold_record_ == 0) return {};
+    const bool may_lack_end = index_.segments.empty() || !damage_.empty() || !report_.notes.empty()
+                              || index_.marks.next <= files_.synced;
+    auto content = open_cold_log(files_, {cold_record_, may_lack_end     ? format::max_sequence
+                                                        : live_ < first_ ? first_
+                                                                         : stream_seq{}});
+    if (!content && content.error().code == errc::io_failed && files_.has_peers) {
+      leave_cold_part(files_.cold_log_path() + " is damaged or was cut short");
+      return {};
+    }
+    if (!content) return content.error();
+    report_.cold = std::move(*content);
+    cold_content& cold = report_.cold;
+    std::erase_if(cold.rows, [&](const auto& one) {
+      const cold_row& row = one.second.row;
+      if (row.end <= live_) cold.orders.try_emplace(row.name, row.name, cold_stage::unused);
+      return row.end <= live_;
+    });
+    if (files_.has_peers && paged_) fetch_missing_lists(lists);
+    if (cold.rows.empty() || paged_ || mode_ == open_mode::inspect) return {};
+    return error{errc::unsupported, files_.directory + " has cold messages, so it has to be paged"};
+  }
+
+  result<std::shared_ptr<segment>> open_row(const cold_content::row_state& state) {
+    if (known_.on_segment) known_.on_segment();
+    auto in = open_cold_segment(files_, index_, state.row);
+    for (auto at = state.removals.begin(); in && at != state.removals.end(); ++at) {
+      const auto ranges = ranges_of(*at, **in);
+      if (!ranges)
+        return error{errc::io_failed, files_.cold_log_path() + " does not fit " + state.row.name};
+      take_off_cold(**in, *at, *ranges);
+    }
+    return in;
+  }
+
+  /// `lists` has the names of the list files that are there.
+  result<void> add_cold_segments(std::set<std::string> lists) {
+    if (report_.lacks_cold_log) return {};
+    std::vector<std::shared_ptr<segment>> all;
+    for (const auto& [number, state] : report_.cold.rows) {
+      lists.erase(files_.list_path(state.row.salt));
+      if (!paged_) continue;
+      auto in = open_row(state);
+      // The next attempt finds that list missing.
+      if (!in && in.error().code == errc::unavailable && files_.has_peers
+          && remove_file(*files_.system, files_.list_path(state.row.salt)))
+        pages_->fail(in.error());
+      if (!in) return in.error();
+      if (!all.empty()) all.back()->cold->object->lead_to((*in)->cold->object);
+      all.push_back(std::move(*in));
+    }
+    for (const std::string& path : lists)
+      if (auto done = remove_file(*files_.system, path); !done) return done;
+    if (report_.cold.boundary == stream_seq{}) return {};
+    if (paged_) report_.cold.rows.clear();
+    const size_t stored = index_.segments.size() + all.size();
+    index_.open_cold(std::move(all), report_.cold.boundary, std::max(live_, stream_seq{1}));
+    report_.ends.erase(report_.ends.begin(),
+                       report_.ends.begin()
+                           + static_cast<ptrdiff_t>(stored - index_.segments.size()));
+    return {};
   }
 
   result<void> add_paged_subjects(std::span<const uint64_t> groups) {
@@ -219,7 +312,7 @@ private:
     }
     // A segment is deleted only after a durable frame has moved the stream's beginning past it.
     if (live_ != stream_seq{} && live_ < first_) report_.lost.push_back({live_, first_ - live_});
-    removed_.push_back({{}, value(live_)});
+    removed_.push_back({{}, value(std::max(live_, report_.cold.boundary))});
     join_ranges(removed_);
     join_ranges(report_.lost);
     report_.lost = subtract_ranges(report_.lost, removed_);
@@ -263,9 +356,11 @@ private:
   index_builder builder_;
   std::optional<paged_builder> paged_;
   const message_visitor& known_;
+  page_reader* pages_;
   recovery_report report_;
   stream_seq first_{}; // of the first segment
   stream_seq live_{};
+  uint64_t cold_record_ = 0;
   std::vector<std::pair<segment*, segment_damage>> damage_;
   std::vector<visited_segment> with_headers_;
   std::vector<sequence_range> removed_; // wherever messages may be missing: these are not lost

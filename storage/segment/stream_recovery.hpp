@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/cold/cold_log.hpp"
 #include "storage/ids/stored_id.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/segment/segment_file.hpp"
@@ -33,9 +34,14 @@ struct recovery_report {
   raft::log_position mark;          // the last one in the files
   bool is_mark_in_last_segment = false;
   stream_seq live{};            // the first message, as the frames say
-  std::vector<stream_seq> ends; // for each stored segment: the sequence behind its content
+  std::vector<stream_seq> ends; // for each local segment: the sequence behind its content
   std::vector<stored_id> ids;   // of the records of ids that a visitor's time reaches
   bool has_id_files = false;    // as the frames say
+  /// What `cold.log` has. Its rows are left only where `inspect` has not opened them.
+  cold_content cold;
+  /// The file is damaged or short, and the store has opened without it; see `has_peers`.
+  bool lacks_cold_log = false;
+  uint64_t cold_record_in_last_segment = 0;
 };
 
 /// Told of each message with headers that is not older than `since`, in their order, also of those

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "protocol/invariant.hpp"
+#include "storage/bytes.hpp"
+#include "storage/cold/cold_object.hpp"
 #include "storage/index/group_list.hpp"
 
 namespace troupe::storage {
@@ -30,10 +32,10 @@ std::vector<sequence_range> as_ranges(std::vector<stream_seq>& sequences) {
 } // namespace
 
 stream_writer::stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
-                             message_index& index, stream_ids& ids)
-    : files_(std::move(files)), options_(std::move(options)), index_(index), ids_(ids),
+                             message_index& index, stream_ids& ids, cold_ledger& cold)
+    : files_(std::move(files)), options_(std::move(options)), index_(index), ids_(ids), cold_(cold),
       extent_(index.marks) {
-  if (index_.segments.empty()) begin_segment();
+  if (index_.first_local() == index_.segments.end()) begin_segment();
   else told_ = index_.marks;
 }
 
@@ -74,12 +76,14 @@ void stream_writer::set_mark(raft::log_position at, bool is_in_last_segment) {
 void stream_writer::begin_segment(uint64_t salt) {
   format::segment_header header;
   header.stream_id = options_.stream_id;
-  header.number = header.last_number = index_.segments.empty() ? 1 : active().last_number + 1;
+  const bool is_first = index_.segments.empty() || active().cold;
+  header.number = header.last_number = is_first ? 1 : active().last_number + 1;
   header.first = index_.marks.next;
   header.last_time = index_.marks.last_time;
   header.salt = salt;
   header.cipher = files_->key ? 1 : 0;
   cover_ = !index_.segments.empty();
+  told_cold_ = 0;
   has_mark_ = is_linked_ = false;
   closed_bytes_.reset();
   const auto fresh = std::make_shared<segment>(header, files_->segment_path(header.number));
@@ -224,11 +228,23 @@ void stream_writer::put_ids() {
   }
 }
 
-void stream_writer::put_mark() {
-  if (has_mark_ || mark_ == raft::log_position{}) return;
-  const std::string body = format::encode_mark(mark_);
-  append(format::record_kind::mark, {index_.marks.next - 1, index_.marks.last_time, {}, {}, body});
-  has_mark_ = true;
+void stream_writer::put_marks() {
+  const auto put = [this](format::record_kind kind, std::string_view body) {
+    append(kind, {index_.marks.next - 1, index_.marks.last_time, {}, {}, body});
+  };
+  const auto lacks_mark = [this] { return !has_mark_ && mark_ != raft::log_position{}; };
+  // Either record may begin a segment, which then lacks the other.
+  for (int round = 0; round < 2; ++round) {
+    if (const uint64_t number = cold_.record_number(); number != told_cold_) {
+      std::string body;
+      format::put_number(body, number);
+      put(format::record_kind::cold, body);
+      told_cold_ = number;
+    }
+    if (!lacks_mark()) return;
+    put(format::record_kind::mark, format::encode_mark(mark_));
+    has_mark_ = true;
+  }
 }
 
 bool stream_writer::marks_changed() const {
@@ -241,15 +257,15 @@ store_space stream_writer::space() const {
   const auto& segments = index_.segments;
   if (!closed_bytes_) {
     closed_bytes_ = 0;
-    for (const auto& in : segments)
-      if (in->file && in != segments.back()) *closed_bytes_ += in->end;
+    for (auto in = index_.first_local(); *in != segments.back(); ++in)
+      if ((*in)->file) *closed_bytes_ += (*in)->end;
   }
   store_space now;
   now.taken = *closed_bytes_ + segments.back()->end;
-  now.live = index_.bytes();
+  now.live = index_.bytes() - index_.cold_totals().bytes;
   const uint64_t record = format::record_bytes + (files_->key ? seal_bytes : 0);
   const uint64_t records =
-      now.live + index_.messages() * (record - index_.accounted(format::record_bytes, false));
+      now.live + local_messages() * (record - index_.accounted(format::record_bytes, false));
   // A copy has frames too.
   now.waste = now.taken - std::min(now.taken, records + now.taken / 512);
   now.segment_bytes = std::min<uint64_t>(std::max(slack_, now.live / 64), options_.segment_bytes);
@@ -264,7 +280,7 @@ void stream_writer::rotate_for_space() {
   // A new segment needs a block, and its failure would take the removals of this job with it.
   if (is_disk_full_) return;
   const uint64_t end = active().end;
-  if (index_.messages() == 0 && end > options_.segment_bytes / 4) return rotate();
+  if (local_messages() == 0 && end > options_.segment_bytes / 4) return rotate();
   if (end < slack_) return;
   const store_space now = space();
   if (end >= now.segment_bytes && 2 * now.waste >= now.segment_bytes) rotate();
@@ -276,7 +292,7 @@ void stream_writer::close_if_wasted(uint64_t least, unsigned parts) {
 }
 
 void stream_writer::shrink() {
-  if (index_.messages() == 0 && active().end > most_bytes_when_empty) rotate();
+  if (local_messages() == 0 && active().end > most_bytes_when_empty) rotate();
   shrinks_ = has_room_ahead_;
   parks_extent_ = options_.keeps_extent;
 }
@@ -308,11 +324,11 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   put_ids();
   put_removals();
   rotate_for_space();
-  put_mark();
+  put_marks();
   if (!frame_open_ && (marks_changed() || cover_)) {
     reserve(0, index_.marks.next);
     frame_records_ = 0;
-    put_mark(); // that may have begun a segment
+    put_marks(); // that may have begun a segment
   }
   std::optional<id_save> saved_ids = ids_.plan_save(vanishing_end());
   close_frame(frame_end::job);
@@ -325,15 +341,16 @@ std::shared_ptr<write_job> stream_writer::take_job(bool sync) {
   plan_space(*job, ends);
   add_removals(*job);
   job->saved_ids_ = std::move(saved_ids);
+  job->cold_ = cold_.take_writes(jobs_ + 1, index_);
   if (ids_.has_files()) job->id_files_ = ids_.files();
-  if (sync || job->saved_ids_ || !job->removals_.empty() || !job->erases_.empty()
+  if (sync || job->cold_ || job->saved_ids_ || !job->removals_.empty() || !job->erases_.empty()
       || !creating_.empty()) {
     add_syncs(*job, ends);
     add_extent(*job);
   }
   drop_removed_files();
   if (job->writes_.empty() && job->syncs_.empty() && job->removals_.empty() && job->renames_.empty()
-      && !job->saved_ids_ && !job->extent_)
+      && !job->saved_ids_ && !job->extent_ && !job->cold_)
     return nullptr;
 
   job->files_ = files_;
@@ -395,8 +412,8 @@ bool stream_writer::is_obsolete(size_t position) const {
   if (position + 1 >= segments.size()) return false;
   // Settling needs the index of a paged segment, which may have to be built from that file.
   const segment& in = *segments[position];
-  const bool lacks_index = in.file && in.is_paged() && (!in.has_summary || in.new_pages);
-  return segments[position + 1]->index.first()
+  const bool lacks_index = in.file && in.is_paged() && (in.cold || !in.has_summary || in.new_pages);
+  return segments[position + 1]->first()
          <= (lacks_index ? index_.settled_before() : index_.marks.live);
 }
 
@@ -408,24 +425,34 @@ void stream_writer::add_removals(write_job& job) {
   for (const uint64_t number : std::exchange(index_.unused_indexes, {}))
     job.removals_.push_back(files_->index_path(number));
   const auto& segments = index_.segments;
-  for (size_t i = 0; is_obsolete(i); ++i) {
-    segment& in = *segments[i];
-    if (!in.file) continue;
-    in.keeps_index_file = in.is_paged() && segments[i + 1]->index.first() > index_.settled_before();
+  const auto remove_files = [&](const segment& in) {
     job.removals_.push_back(in.file->path);
     job.removals_.push_back(files_->summary_path(in.number));
     if (!in.keeps_index_file) job.removals_.push_back(files_->index_path(in.number));
     if (in.is_paged()) job.removals_.push_back(files_->group_path(in.number));
     drop_group_list(in);
+  };
+  for (const auto& in : index_.cooled)
+    remove_files(*in);
+  for (size_t i = 0; is_obsolete(i); ++i) {
+    segment& in = *segments[i];
+    if (!in.file) continue;
+    in.keeps_index_file = in.is_paged() && segments[i + 1]->first() > index_.settled_before();
+    remove_files(in);
+    if (!in.cold) continue;
+    cold_.note_unused(in.cold->object->row().name);
+    if (in.cold->has_erasure) cold_.rewrite_soon();
+    cold_.note_removing(jobs_ + 1);
   }
 }
 
 stream_seq stream_writer::vanishing_end() const {
   const auto& segments = index_.segments;
   const bool replaces = renamed_ && !renames_.empty();
-  stream_seq end{};
-  for (size_t i = 0; i + 1 < segments.size(); ++i) {
-    const stream_seq next = segments[i + 1]->index.first();
+  stream_seq end = index_.cooled.empty() ? stream_seq{} : index_.cold_end();
+  for (auto i = static_cast<size_t>(index_.first_local() - segments.begin());
+       i + 1 < segments.size(); ++i) {
+    const stream_seq next = segments[i + 1]->first();
     if (next > index_.marks.live && !replaces) break;
     if ((next <= index_.marks.live && segments[i]->file) || segments[i] == renamed_) end = next;
   }
@@ -438,6 +465,8 @@ void stream_writer::drop_removed_files() {
   const auto& segments = index_.segments;
   for (size_t i = 0; is_obsolete(i); ++i)
     if (std::exchange(segments[i]->file, nullptr)) closed_bytes_.reset();
+  for (const auto& in : std::exchange(index_.cooled, {}))
+    in->file = nullptr;
   index_.drop_ghosts();
 }
 
@@ -476,6 +505,7 @@ void stream_writer::committed(write_job& job) {
     rename_job_ = 0;
     if (renamed_) std::exchange(renamed_, nullptr)->temporary_path.clear();
   }
+  cold_.committed(job.number(), index_);
   if (adopting_job_ <= job.number()) adopting_bytes_ = 0;
   job.writes_.clear(); // lets go of the blocks
   job.syncs_.clear();

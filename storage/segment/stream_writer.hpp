@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/cold/cold_ledger.hpp"
 #include "storage/ids/stream_ids.hpp"
 #include "storage/index/message_index.hpp"
 #include "storage/message.hpp"
@@ -39,7 +40,7 @@ struct writer_options {
 class stream_writer {
 public:
   stream_writer(std::shared_ptr<const stream_files> files, writer_options options,
-                message_index& index, stream_ids& ids);
+                message_index& index, stream_ids& ids, cold_ledger& cold);
 
   /// Encodes a record behind the last one and returns its offset in the last segment.
   uint64_t append(format::record_kind kind, const message_view& message);
@@ -85,6 +86,12 @@ public:
   void set_mark(raft::log_position at, bool is_in_last_segment = false);
   raft::log_position mark() const { return mark_; }
 
+  /// The last segment states this record of `cold.log` already.
+  void note_cold_record(uint64_t number) { told_cold_ = number; }
+  /// The boundary has moved.
+  void on_cooled() { closed_bytes_.reset(); }
+
+  /// Of the local segments.
   store_space space() const;
   void set_rule(const space_rule& rule) {
     slack_ = rule.slack;
@@ -132,6 +139,7 @@ private:
   };
 
   segment& active() { return *index_.segments.back(); }
+  uint64_t local_messages() const { return index_.messages() - index_.cold_totals().messages; }
   bool changes_files() const { return !renames_.empty() || !removals_.empty() || !erases_.empty(); }
   void rotate();
   void close_segment();
@@ -149,7 +157,8 @@ private:
   void put_removals();
   void put_removals(format::record_kind kind, std::vector<stream_seq>& sequences);
   void put_ids();
-  void put_mark();
+  /// Puts the number of the last cold record and the mark, both into the last segment.
+  void put_marks();
   bool marks_changed() const;
 
   void add_writes(write_job& job, open_job& ends);
@@ -172,6 +181,7 @@ private:
   writer_options options_;
   message_index& index_;
   stream_ids& ids_;
+  cold_ledger& cold_;
 
   std::deque<piece> pieces_; // in the order of the files; the last one is appended to
   std::vector<std::shared_ptr<block>> spare_;
@@ -195,6 +205,7 @@ private:
 
   raft::log_position mark_; // none in a stream that was never replicated
   bool has_mark_ = false;   // the last segment
+  uint64_t told_cold_ = 0;  // by the last segment
 
   std::unique_ptr<drafted_segment> draft_;
   uint64_t adopting_bytes_ = 0, adopting_job_ = 0; // the newest such job, until it is committed

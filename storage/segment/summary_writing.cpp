@@ -87,8 +87,7 @@ std::shared_ptr<compaction> plan_summaries(const stream_files& files, const mess
   for (const auto& in : index.segments)
     if (in != index.segments.back() && needs_index(*in, pages)
         && sources.size() < summary_writing::max_sources)
-      sources.push_back(
-          {in, in->number, in->erasures, in->end, index.segment_end(in->index.first())});
+      sources.push_back({in, in->number, in->erasures, in->end, index.segment_end(in->first())});
   if (sources.empty()) return nullptr;
   return std::make_shared<summary_writing>(files, std::move(sources));
 }

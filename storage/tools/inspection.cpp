@@ -88,6 +88,17 @@ void print_totals(const tool_context& tool, const inspected_stream& stream) {
                 {"bytes", state.bytes},
                 {"last_seq", value(state.last)},
                 {"consumers", stream.consumers.size()}}});
+  if (const auto& rows = stream.store->recovery().cold.rows; !rows.empty()) {
+    const uint64_t first = value(rows.begin()->second.row.first);
+    const uint64_t last = value(rows.rbegin()->second.row.end) - 1;
+    tool.report(
+        {"note",
+         meta.account,
+         meta.name,
+         "sequences " + std::to_string(first) + " to " + std::to_string(last) + " are in "
+             + std::to_string(rows.size()) + " cold objects, and are not counted or checked",
+         {{"first_cold_seq", first}, {"last_cold_seq", last}, {"cold_objects", rows.size()}}});
+  }
   if (const uint64_t cut = stream.store->recovery().cut_bytes; cut > 0)
     tool.report(
         {"note",
@@ -149,6 +160,12 @@ void print_content(const tool_context& tool, const inspected_stream& stream) {
   });
   for (const stored_consumer& consumer : stream.consumers)
     print_object(tool, "consumer", [&](json_writer& w) { write_consumer(w, consumer); });
+  for (const auto& one : store.recovery().cold.rows)
+    print_object(tool, "cold", [&row = one.second.row](json_writer& w) {
+      w.member("object", row.name);
+      w.member("first_seq", value(row.first));
+      w.member("last_seq", value(row.end) - 1);
+    });
   const auto print_message = [&](const message_view& message) {
     print_object(tool, "message", [&](json_writer& w) {
       w.member("subject", message.subject);

@@ -101,9 +101,10 @@ TEST_CASE("bytes: the enumerators of Raft are as recorded", "[bytes]") {
 TEST_CASE("bytes: the enumerators of the store are as recorded", "[bytes]") {
   recording r("storage_enums.txt");
   CHECK_ENUMERATORS(r, storage::format::effect_kind, message, skip, remove, erase, first, id,
-                    consumers, digest, gone, needs);
+                    consumers, digest, gone, needs, cold, cold_digest, cold_range);
+  CHECK_ENUMERATORS(r, storage::cold_stage, announced, unused, ordered, deleted);
   CHECK_ENUMERATORS(r, storage::format::record_kind, message, skip, removal, erasure, encrypted,
-                    optional, mark, ids);
+                    optional, mark, ids, cold);
   CHECK_ENUMERATORS(r, storage::format::log_record_kind, changes, encrypted, optional);
   CHECK_ENUMERATORS(r, storage::format::change, select, create, update, remove, delivered, acked,
                     floor, restart, advance, mark, clear);

@@ -4,6 +4,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/jetstream/cold/claim_format.hpp"
 #include "actors/jetstream/meta/meta_calls.hpp"
 #include "actors/jetstream/report/stream_figures.hpp"
 #include "actors/jetstream/requests/forwarded_request.hpp"
@@ -16,6 +17,7 @@ using raft::log_index;
 using raft::node_id;
 using raft::term_number;
 using troupe::test::recorded::codec_of_level_2;
+using troupe::test::recorded::codec_of_level_3;
 using troupe::test::recorded::recording;
 
 namespace {
@@ -110,7 +112,7 @@ consumer_edit edit_of_consumers() {
 
 TEST_CASE("bytes: the calls between nodes are as recorded", "[bytes]") {
   recording r("calls.txt");
-  static_assert(std::variant_size_v<call_body> == 19, "record the new call");
+  static_assert(std::variant_size_v<call_body> == 20, "record the new call");
   const auto call = [&r](const std::string& name, const call_body& body) {
     r.check(name, call_message{.id = 300, .body = body});
   };
@@ -150,11 +152,18 @@ TEST_CASE("bytes: the calls between nodes are as recorded", "[bytes]") {
          ended_restores{.restores = {{.id = 2, .account = "account", .name = "name"}}});
   call_2("restores_call", restores_call{});
   call_2("consumer_edit", edit_of_consumers());
+
+  const codec_of_level_3<call_message, encode_call> level_3;
+  offered_stream cold = offered;
+  cold.stream.moves.has_cold = true;
+  r.check("offer_call.3", call_message{.id = 300, .body = offer_call{.streams = {cold}}}, level_3);
+  r.check("claim_edit.3", call_message{.id = 300, .body = claim_edit{claim_written{"name", true}}},
+          level_3);
 }
 
 TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "[bytes]") {
   recording r("catalog.txt");
-  static_assert(std::variant_size_v<catalog_command> == 8, "record the new command");
+  static_assert(std::variant_size_v<catalog_command> == 9, "record the new command");
   const catalog_node node{.id = node_id{2},
                           .name = "name",
                           .cluster = "cluster",
@@ -199,6 +208,25 @@ TEST_CASE("bytes: the catalog, its commands and its snapshot are as recorded", "
   r.check<catalog_command>("restore_begin.2", begin, level_2);
   r.check<catalog_command>("restore_end.2", restore_end{.id = 2, .account = "account", .name = "S"},
                            level_2);
+
+  const codec_of_level_3<catalog_command, encode_command> level_3;
+  const claim_owner owner{.id = 2, .sealed_secret = "secret", .counted = 3};
+  const left_prefix prefix{.stream_id = 4, .stage = prefix_stage::deleted, .claim = 5};
+  const claim_state claims{.owner = owner, .announced = {"a"}, .written = {"w"}, .left = {prefix}};
+  successor.moves.has_cold = true;
+  r.check<catalog_command>("stream_assignment.3", successor, level_3);
+  r.check<catalog_command>("claim_named.3", claim_edit{claim_named{"name", "after", owner}},
+                           level_3);
+  r.check<catalog_command>("claim_written.3", claim_edit{claim_written{"name", true}}, level_3);
+  r.check<catalog_command>("left_prefix.3", claim_edit{prefix}, level_3);
+  r.check<catalog_command>("claim_state.3", claim_edit{claims}, level_3);
+  REQUIRE(catalog.apply(log_index{10}, domain_state{.level = 3, .rescues = 4, .departures = {}}));
+  REQUIRE(catalog.apply(log_index{11}, claim_edit{claims}));
+  r.check("meta_catalog.3", catalog);
+  if (const auto claim = r.check_written("claim.3", encode_claim(owner))) {
+    REQUIRE(decode_claim(*claim));
+    CHECK(*decode_claim(*claim) == owner);
+  }
 }
 
 TEST_CASE("bytes: forwarded requests and figures are as recorded", "[bytes]") {
@@ -215,8 +243,10 @@ TEST_CASE("bytes: forwarded requests and figures are as recorded", "[bytes]") {
   r.check("forwarded_request.2", request, codec_of_level_2<forwarded_request, encode_forwarded>{});
   r.check("detoured_request", detoured_request{.account = "account", .request = "request"});
   const stream_figures figures{
-      .id = 2, .is_served = true, .messages = 3, .bytes = 4, .consumers = 5};
+      .id = 2, .is_served = true, .messages = 3, .bytes = 4, .consumers = 5, .cold_bytes = 6};
   r.check("stream_figures", std::vector{figures});
+  using figure_list = std::vector<stream_figures>;
+  r.check("stream_figures.3", std::vector{figures}, codec_of_level_3<figure_list, encode_fields>{});
 }
 
 TEST_CASE("bytes: imported copies and their consumers are as recorded", "[bytes]") {

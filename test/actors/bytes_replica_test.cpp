@@ -55,6 +55,10 @@ struct effect_codec {
     case effect_kind::needs:
       put_needs(out, m.sequence);
       break;
+    case effect_kind::cold:
+    case effect_kind::cold_digest:
+    case effect_kind::cold_range:
+      FAIL("bytes_cold_test.cpp has these");
     }
     return out;
   }
@@ -67,7 +71,7 @@ struct effect_codec {
 
 } // namespace
 
-static_assert(std::variant_size_v<replica_note> == 14, "record the new note");
+static_assert(std::variant_size_v<replica_note> == 16, "record the new note");
 
 TEST_CASE("bytes: the notes of transfers and repairs are as recorded", "[bytes]") {
   recording r("transfer_notes.txt");

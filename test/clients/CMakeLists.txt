@@ -22,6 +22,9 @@ foreach(form IN ITEMS short long)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> backup -k test_${form})
   set_tests_properties(clients.backup_${form} PROPERTIES TIMEOUT 900 LABELS clients SKIP_RETURN_CODE 77 COST ${TROUPE_LONG_TEST})
   troupe_after_go_server(clients.backup_${form} run)
+  add_test(NAME clients.cold_${form}
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> cold -k test_${form})
+  set_tests_properties(clients.cold_${form} PROPERTIES TIMEOUT 3600 LABELS clients SKIP_RETURN_CODE 77 RUN_SERIAL ON)
 endforeach()
 
 set_property(TEST clients.tools APPEND PROPERTY DEPENDS wire.admin_tools_build)

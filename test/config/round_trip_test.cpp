@@ -57,6 +57,7 @@ public:
     exchanged();
     tls();
     others();
+    cold_storage();
     unbuilt();
   }
   std::map<std::string, texts> t;
@@ -68,6 +69,26 @@ private:
   void set(const std::string& option, const std::string& one, const std::string& other,
            const std::string& before = "") {
     t[option] = with(before, option.substr(option.find('.') + 1), one, other);
+  }
+
+  void cold_storage() {
+    set("jetstream.cold_storage", "{url: 'file:///x', key: k}", "{url: 'file:///y', key: k}");
+    set("cold_storage.url", "'s3://x'", "'s3://y'");
+    set("cold_storage.endpoint", "'https://x.example'", "'https://y.example'");
+    set("cold_storage.tls", "{timeout: 7}", "{timeout: 8}");
+    set("cold_storage.credentials", "{access_key: x, secret_key: s}", "{access_key: y, secret_key: s}");
+    set("cold_storage.accounts", "{'*': 7}", "{'*': 8}");
+    set("cold_storage.memory", "17MB", "18MB");
+    set("cold_storage.delete_after", "'7h'", "'8h'");
+    const auto file = [](const std::string& source, const std::string& last) {
+      return "FILE jetstream { cold_storage { url: 's3://b', credentials { source: " + source
+             + ", endpoint: 'https://a.example', token_file: t, " + last + " } } }";
+    };
+    t["cold_credentials.source"] = {file("web_identity", "role_arn: r"), file("container", "token_file: t")};
+    t["cold_credentials.role_arn"] = {file("web_identity", "role_arn: x"), file("web_identity", "role_arn: y")};
+    t["cold_credentials.token_file"] = {file("container", "token_file: x"), file("container", "token_file: y")};
+    t["cold_credentials.endpoint"] = {file("container", "endpoint: 'https://x.example'"),
+                                      file("container", "endpoint: 'https://y.example'")};
   }
 
   void shared() {
@@ -326,6 +347,9 @@ const std::map<std::string, std::string>& patterns() {
     const std::string issuers = "accounts: [x, y], identity { roles { x {}, y {} }, issuers { "
                                 "y { url: 'https://b.example', audience: a, rules: [] }, "
                                 "x { url: 'https://a.example', audience: a, rules: [";
+    const std::string cold = "jetstream { cold_storage { url: 's3://b', credentials { access_key: a, secret_key: s";
+    out["cold_storage"] = cold + " }, @ } }";
+    out["cold_credentials"] = cold + ", @ } } }";
     out["identity"] = "identity { @ }";
     out["audit"] = "identity { audit { @ } }";
     out["role"] = "identity { roles { r { @ } } }";

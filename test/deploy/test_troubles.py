@@ -1,5 +1,6 @@
-"""The scenarios for failed actors, wrong clocks, slow routes, old stores and objects."""
+"""The scenarios for failed actors, wrong clocks, slow routes, old stores, objects and cold storage."""
 
+import re
 import unittest
 
 from scenario_case import ScenarioCase
@@ -30,6 +31,11 @@ class Troubles(ScenarioCase):
 
     def test_objects(self) -> None:
         self.survives("objects", 3)
+
+    def test_cold_outage(self) -> None:
+        outages = [fault["detail"] for fault in self.survives("cold-outage", 3)["faults"] if "the store has" in fault["detail"]]
+        (before, refused), (after, _) = ([int(n) for n in re.findall(r"\d+", detail)] for detail in outages)
+        self.assertTrue(0 < before < after and refused > 0, outages)
 
     def test_a_single_server_loses_messages_to_its_clock_or_an_old_store(self) -> None:
         for faults in ('{ at = "1s", clock = "n1", by = "48h" }, { at = "1.5s", restart = "n1" }',

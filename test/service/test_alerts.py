@@ -160,6 +160,19 @@ class Faults(ReplicaCase):
         (folder / "1.seg").write_bytes((folder / "1.seg").read_bytes().replace(b"order 1", b"order ?"))
         return {"TroupeMessagesLost": self.started(node)}
 
+    def fault_lost_cold_object(self) -> Alerts:
+        cold = Path(self.folder())
+        server = self.single("-sd", "{dir}", config=f'jetstream {{ cold_storage {{ url: "file://{cold}", memory: 16MB }} }}')
+        asker = Asker(self, server)
+        asker.create("S", duplicate_window=10**8, metadata={"troupe.cold_after": "0s"})
+        for _ in range(6):
+            asker.publish("S", "x" * 500_000)
+        wait_until(lambda: server.json("/jsz")["cold_storage"]["objects"], "an object")
+        for one in cold.glob("*/*.seg"):
+            one.unlink()
+        asker.api("STREAM.MSG.GET.S", {"seq": 1})
+        return {"TroupeColdObjectBad": server}
+
     def fault_cut_consumer_log(self) -> Alerts:
         node, folder = self.stopped()
         os.truncate(folder / "consumers.log", (folder / "consumers.log").read_bytes().index(b"worker2"))

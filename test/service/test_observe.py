@@ -8,6 +8,7 @@ import re
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 import urllib.request
@@ -29,13 +30,14 @@ class Observe(StatusCase):
     def setUp(self) -> None:
         """A server with something for every panel."""
         tls = f"tls {{ {Authority().issue('n').config} }}\nallow_non_tls: true\n"
+        cold = f'jetstream {{ cold_storage {{ url: "file://{self.enterContext(tempfile.TemporaryDirectory())}", accounts {{ SHOP: 1GB }} }} }}\n'
         self.server = self.start("-js", "-sd", "{dir}", monitor=True,
-                                 config=USERS + tls + 'server_name: a\ncluster { name: west, listen: "127.0.0.1:-1" }')
+                                 config=USERS + cold + tls + 'server_name: a\ncluster { name: west, listen: "127.0.0.1:-1" }')
         self.start("-js", "-sd", "{dir}", "--routes", cluster_url(self.server),
-                   config=USERS + 'server_name: b\ncluster { name: west, listen: "127.0.0.1:-1" }')
+                   config=USERS + cold + 'server_name: b\ncluster { name: west, listen: "127.0.0.1:-1" }')
         wait_until(lambda: self.server.json("/jsz").get("meta_cluster", {}).get("cluster_size") == 2, "a JetStream cluster", 30)
         a = Asker(self, self.server, **LOGIN)
-        a.create('S"{}', subjects=["s"], num_replicas=2)
+        a.create('S"{}', subjects=["s"], num_replicas=2, metadata={"troupe.cold_after": "1h"})
         wait_until(lambda: "already leader" in str(a.api('STREAM.LEADER.STEPDOWN.S"{}', {"placement": {"preferred": "a"}})), "the lead")
         a.api('CONSUMER.CREATE.S"{}.c', {"stream_name": 'S"{}', "config": {"durable_name": "c"}})
         self.fail_login(self.server)
@@ -50,7 +52,7 @@ class Observe(StatusCase):
         request = urllib.request.Request(f"http://127.0.0.1:{self.server.monitor_port}/metrics", headers={"Accept": "text/plain"})
         with DIRECT.open(request) as answer:
             metrics = answer.read().decode()
-        for args in "check config prometheus.yml", "test rules alerts_test.yml alerts_backup_test.yml", "check metrics":
+        for args in "check config prometheus.yml", "test rules alerts_test.yml alerts_backup_test.yml alerts_cold_test.yml", "check metrics":
             done = subprocess.run([tool("promtool"), *args.split()], cwd=OBSERVE, input=metrics, capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

@@ -35,6 +35,16 @@ TEST_CASE("meta: only a replicated stream needs a reader of format 2") {
   CHECK(meta.version == 4);
 }
 
+TEST_CASE("meta: a stream that may have cold messages needs a reader of format 3") {
+  stream_meta meta{7, "A", "ORDERS", "{}", 1};
+  CHECK_FALSE(decode_stream_meta(encode_stream_meta(meta, {}), {})->has_cold);
+  meta.has_cold = true;
+  const std::string bytes = encode_stream_meta(meta, {});
+  CHECK(format::body_of(bytes, "TRPstr\r\n", 2).error().code == errc::unsupported);
+  CHECK(decode_stream_meta(bytes, {})->has_cold);
+  CHECK(decode_stream_meta(bytes, {})->unsupported.empty());
+}
+
 TEST_CASE("meta: files that end before the fields of replication are read") {
   const std::string id{"\7\0\0\0\0\0\0\0", 8};
   const auto stream =

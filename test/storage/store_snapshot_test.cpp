@@ -191,6 +191,22 @@ TEST_CASE("snapshot: one that has all shared descriptors leaves others their own
   CHECK_FALSE(modest.failure());
 }
 
+TEST_CASE("snapshot: it keeps a message that is removed, and erased later") {
+  ten_segments s;
+  const std::string body{s.store->read(stream_seq{5})->body};
+  store_snapshot snapshot(*s.store, stream_seq{5}, {});
+  REQUIRE(s.store->remove(stream_seq{5}));
+  REQUIRE_FALSE(s.store->erase_removed(stream_seq{5}));
+  REQUIRE(s.store->commit_here());
+  auto batch = snapshot.batch_from(stream_seq{5});
+  REQUIRE(batch);
+  std::string kept;
+  REQUIRE(batch->read([&](const message_view& m) {
+    if (m.sequence == stream_seq{5}) kept = m.body;
+  }));
+  CHECK((!body.empty() && kept == body));
+}
+
 TEST_CASE("snapshot: it fails and keeps nothing if it cannot keep all") {
   ten_segments s;
   s.files.set_descriptors(16);
@@ -205,10 +221,6 @@ TEST_CASE("snapshot: it fails and keeps nothing if it cannot keep all") {
   SECTION("too many erasures") {
     for (const uint64_t sequence : {5U, 6U, 7U})
       REQUIRE(s.store->remove(stream_seq{sequence}, true));
-  }
-  SECTION("the erasure of a removed message") {
-    REQUIRE(s.store->remove(stream_seq{5}));
-    REQUIRE_FALSE(s.store->erase_removed(stream_seq{5}));
   }
   SECTION("the end of the store") { s.store.reset(); }
   CHECK_FALSE(snapshot.batch_from({}));

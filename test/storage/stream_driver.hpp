@@ -64,6 +64,14 @@ struct following_observer final : store_observer {
       on_remove(s, subject);
     return 0;
   }
+  size_t on_settled_span(std::string_view subject, const message_span& gone) override {
+    std::vector<stream_seq> all;
+    for (auto at = subjects.lower_bound(gone.first); at != subjects.end() && at->first <= gone.last;
+         ++at)
+      if (at->second == subject) all.push_back(at->first);
+    REQUIRE(all.size() == gone.messages);
+    return on_settled(subject, all);
+  }
   void on_emptied() override {
     subjects.clear();
     count = nullptr;

@@ -20,6 +20,7 @@ ALLOWED = {
     "protocol/compress": ["protocol"],
     "protocol/websocket": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/jetstream": ["protocol/mqtt", "protocol/client", "protocol/codec"],
+    "protocol/s3": ["protocol/jetstream"],
     "protocol/raft": ["protocol/subject", "protocol/json", "protocol/headers"],
     "protocol/auth": ["protocol/subject", "protocol/json", "protocol/headers"],
     # Memory and intent. ALL_OF stands for a folder with everything below it.
@@ -59,7 +60,7 @@ FLOORS = {
     "JetStream's tools floor": ("migrate", "operator"),
     "JetStream's control floor": ("api", "manager", "meta", "members", "imported", "backup"),
     "JetStream's replica floor": ("replica", "handover", "repair", "report"),
-    "JetStream's stream floor": ("stream", "commit", "space", "requests", "consumer", "source"),
+    "JetStream's stream floor": ("stream", "commit", "space", "requests", "consumer", "source", "cold"),
 }
 
 # The composition root, the tests and the benchmarks see everything; nothing sees them.

@@ -19,7 +19,7 @@ def built(path):
         return True  # bench/CMakeLists.txt is checked by the next test
     if parts[1] == "fuzz":
         return path.endswith("_fuzz.cpp") or parts[2] == "replay_main.cpp"
-    return path in ("test/main.cpp", "test/data_path.cpp", "test/next_release.cpp") or parts[1] in SUITES or path.endswith("_test.cpp")
+    return path in ("test/main.cpp", "test/data_path.cpp", "test/next_release.cpp", "test/s3_contract.cpp") or parts[1] in SUITES or path.endswith("_test.cpp")
 
 
 def has_readme(folder):

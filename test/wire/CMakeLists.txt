@@ -19,7 +19,7 @@ endforeach()
 # The JetStream modules once more, on three nodes with three replicas. Left out are those about one server's
 # pages or files: jetstream_monitor (see replica_pages), disk_faults, unreadable and store_*.
 set(replicated confinement role_guard role_inboxes jetstream jetstream_api jetstream_accounts stream_publishing consumers consumers_push backup
-    stream_rules stream_differential consumers_alike consumers_large mirrors feature_flags reload_jetstream)
+    stream_rules stream_differential consumers_alike consumers_large mirrors feature_flags reload_jetstream cold_options)
 foreach(name IN LISTS replicated)
   add_test(NAME wire.replicated.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_${name} --replicated)

@@ -2,6 +2,7 @@
 
 import os
 import re
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -120,13 +121,14 @@ class Metrics(WireCase):
 
     def test_documented(self):
         config = self.config + 'server_name: s\ncluster { name: a, listen: "127.0.0.1:-1" }\n'
+        config += f'jetstream {{ cold_storage {{ url: "file://{self.enterContext(tempfile.TemporaryDirectory())}" }} }}\n'
         self.server = self.start("-js", "-sd", "{dir}", config=config, monitor=True)
         self.server.reload(config)
         self.assertNotIn("troupe_raft_groups", self.families())
         self.start("-js", "-sd", "{dir}", "-n", "other", "--routes", cluster_url(self.server), config=config)
         wait_until(lambda: "troupe_raft_groups" in self.families(), "a JetStream cluster")
         with open(DOCS, encoding="utf-8") as f:
-            described = set(re.findall(r"^\| `(troupe\w*)` \|", f.read(), re.M))
+            described = {name for cell in re.findall(r"^\| (`troupe[\w`, ]*`) \|", f.read(), re.M) for name in re.findall(r"\w+", cell)}
         ending = {"counter": "_total", "info": "_info", "gauge": "", "histogram": ""}
         shown = {name + ending[f["type"]] for name, f in self.families().items()}
         self.assertEqual(described, shown)

@@ -1,6 +1,7 @@
 """Reloads of JetStream's options, under traffic."""
 
 import signal
+import socket
 import unittest
 from typing import Any
 
@@ -14,6 +15,7 @@ from harness.three_nodes import is_replicated
 ON = "jetstream: enabled\n"
 REFUSED = "config reload not supported for "
 IN_A = "no_auth_user: A\n"
+KEY_OPTIONS = ("access_key", "secret_key", "session_token")
 
 
 class StreamReload(ReloadOptionCase, AccountCase):
@@ -36,6 +38,26 @@ class StreamReload(ReloadOptionCase, AccountCase):
     def needs_a_restart(self, line: str) -> None:
         with self.running(ON, "-sd", self.folder()) as t:
             t.refused(f"jetstream {{ {line} }}\n", REFUSED)
+
+    def keeps_cold_storage(self, block: str, option: str, value: str) -> None:
+        """A change of this option is refused. The store's port is bound, and takes no connection."""
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        endpoint = f"http://127.0.0.1:{closed.getsockname()[1]}"
+
+        def config(changes: dict[str, str]) -> str:
+            keys = {"access_key": "a", "secret_key": "s"} if option in KEY_OPTIONS else {"source": "web_identity", "role_arn": "r", "token_file": "t"}
+            blocks = {"cold_storage": {"url": '"s3://cold"', "endpoint": f'"{endpoint}"'}, "cold_credentials": keys}
+            blocks[block] |= changes
+            if changes.get("source"):
+                blocks[block] = {**changes, "endpoint": f'"{endpoint}"'}
+            text = {name: ", ".join(f"{key}: {given}" for key, given in one.items()) for name, one in blocks.items()}
+            credentials = "" if "credentials" in changes else f", credentials {{ {text['cold_credentials']} }}"
+            return f"jetstream {{ cold_storage {{ {text['cold_storage']}{credentials} }} }}\n"
+
+        with self.running(config({}), "-sd", self.folder()) as t:
+            t.reload(config({}) + "max_payload: 2MB\n")
+            t.refused(config({option: value.replace("ENDPOINT", endpoint)}), REFUSED + "jetstream cold_storage")
 
     def grows(self, option: str, storage: str) -> None:
         with self.running(f"jetstream {{ {option}: 1000 }}\n", "-sd", self.folder()) as t:
@@ -127,7 +149,13 @@ MEMORY, SIZED = {"storage": "memory", "max_bytes": 2000}, {"max_bytes": 2000}
 WINDOW = (R.server_limit, 'duplicate_window: "1s"', {"duplicate_window": 2 * 10**9})
 FIXED = {"scrub_interval": '"1h"', "index_cache": "1M", "extension_hint": "no_extend", "request_size_factor": "2",
          "strict": "false", "sync_interval": '"1s"', "domain": "hub", "max_buffered_size": "1M", "max_buffered_msgs": "5",
-         "request_queue_limit": "5", "info_queue_limit": "5", "key": "new-store-key", "prev_key": "old-store-key", "cipher": "aes"}
+         "request_queue_limit": "5", "info_queue_limit": "5", "key": "new-store-key", "prev_key": "old-store-key", "cipher": "aes",
+         "cold_storage": '{ url: "file:///nowhere" }'}
+COLD = {"cold_storage": {"url": '"s3://other"', "region": "eu-1", "endpoint": '"http://127.0.0.1:0"', "tls": "{ insecure: true }",
+                         "credentials": "{ access_key: a, secret_key: s }", "key": "new-cold-key", "prev_key": "old-cold-key",
+                         "accounts": '{ "*": 1GB }', "memory": "32MB", "delete_after": '"5h"', "read_only": "true"},
+        "cold_credentials": {"source": "container", "role_arn": "x", "token_file": "x", "endpoint": '"ENDPOINT/sts"',
+                             **dict.fromkeys(KEY_OPTIONS, "x")}}
 BATCH = {"max_inflight_per_stream": "5", "max_inflight_total": "5", "max_msgs": "5", "timeout": '"1s"'}
 # By block and option: the check and its arguments.
 CASES: dict[str, dict[str, tuple[Any, ...]]] = {
@@ -143,6 +171,7 @@ CASES: dict[str, dict[str, tuple[Any, ...]]] = {
                          "max_ack_pending": (R.server_limit, "max_ack_pending: 5", None, {"max_ack_pending": 6}),
                          "max_request_batch": (R.server_limit, "max_request_batch: 5", None, {"max_batch": 6}),
                          "default_max_consumers": (R.server_limit, "default_max_consumers: 1", None, {})},
+    **{block: {option: (R.keeps_cold_storage, block, option, value) for option, value in one.items()} for block, one in COLD.items()},
     "jetstream_batch": {option: (R.needs_a_restart, f"limits {{ batch {{ {option}: {value} }} }}") for option, value in BATCH.items()},
     "account_jetstream": {"max_memory": (R.account_limit, "max_mem: 3000", MEMORY),
                           "max_store": (R.account_limit, "max_file: 3000", SIZED),
@@ -167,6 +196,8 @@ Account = cases_for("Account", "account")
 Block = cases_for("Block", "jetstream")
 Limits = cases_for("Limits", "jetstream_limits")
 Batch = cases_for("Batch", "jetstream_batch")
+Cold = cases_for("Cold", "cold_storage")
+ColdCredentials = cases_for("ColdCredentials", "cold_credentials")
 AccountLimits = cases_for("AccountLimits", "account_jetstream")
 
 

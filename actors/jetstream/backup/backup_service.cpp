@@ -118,7 +118,7 @@ std::optional<api_error> backup_service::restore(const api_request_ptr& request,
   if (auto why = read_request(request->body, catalog_.strictness(), asked)) return why;
   const jetstream_limits* limits = limits_for(of.share, asked.config.num_replicas);
   if (limits == nullptr) return make_api_error(api_errc::no_limits);
-  stream_registry::rules by = catalog_.rules_for(*limits);
+  stream_registry::rules by = catalog_.rules_for(of, *limits);
   // The meta leader has checked the counts and reservations.
   if (is_in_domain()) by.in_cluster = stream_registry::rules::others{};
   if (request->route.is_bounded_restore && !is_in_domain())
@@ -171,6 +171,7 @@ void backup_service::receive(const restore_job_ptr& job, const std::shared_ptr<v
   const auto place = place_of(*parts_.storage, job->meta, job->config);
   if (place) job->place = *place;
   if (job->meta.id != 0) job->opener = parts_.storage->opener;
+  job->cold = parts_.tools->cold;
   job->ids = id_form_of(*parts_.tools);
   if (place && of.is_open && run(admission, {{of.it->name(), job->config.name}, work, fail}))
     return receiving_.push_back(job);
@@ -189,6 +190,7 @@ void backup_service::end_restore(const restore_job_ptr& job,
                               && parts_.tools->cluster->level.get() >= held_publishes.since;
   slot_orders::end_restore order{job->id, !job->failure,
                                  job->meta.id == 0 ? job->place.files : nullptr, awaits_catalog};
+  order.has_cold = job->meta.has_cold;
   stream_entry* const stream = catalog_.enter(job->meta.account).find(job->meta.name);
   if (auto prepared = std::move(job->prepared);
       prepared && !job->failure && stream != nullptr && stream->id() == job->id) {

@@ -1,5 +1,6 @@
 #include "actors/jetstream/backup/restore_limits.hpp"
 
+#include "actors/jetstream/cold/cold_upload.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/dead_letter.hpp"
@@ -32,6 +33,11 @@ storage::restore_rules restore_limits::rules() {
       static_cast<std::uint64_t>(job_.max_payload), job_.of.start,
       [this](std::uint64_t bytes) { return reserve(bytes); },
       [this](storage::stored_consumer& consumer) { return admit(consumer); }};
+  if (job_.cold && job_.place.store.cache && is_tiered_stream(job_.config))
+    out.offload = [this](storage::stream_store& store) {
+      return offload_here(*job_.cold, {job_.meta.id, job_.meta.account, job_.config}, store,
+                          job_.of.start);
+    };
   if (!is_restore_under_role(job_)) return out;
   out.admit_headers = [this](std::string_view block) -> result<void> {
     const std::string found(header_beyond_stream(block));

@@ -22,6 +22,7 @@ struct restore_job {
   consumer_limits limits;
   std::int64_t max_payload = 0;
   std::unique_ptr<stream_usage> usage;
+  std::shared_ptr<cold_tools> cold; // may be null
   // A migration keeps its copy open, and leaves it to the stream's first actor.
   std::shared_ptr<storage::file_opener> opener;
   id_form ids = id_form::hash;

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 
 #include "actors/jetstream/commit/held_answers.hpp"
 #include "protocol/jetstream/sequence.hpp"
@@ -26,6 +27,11 @@ public:
   virtual void touch_readers(nanos now) = 0;
   /// The staged changes of consumers are committed together with the messages.
   virtual void tie_log() = 0;
+  /// Calls `change`, whose effects on the store become an entry of their own, as those of
+  /// stream_store::store_cold() must. The changes staged before it are proposed first, so it never
+  /// waits for a quiet turn. Call it within stream_service::work(), and between two of its steps.
+  /// A leader that has met damage calls nothing, and ends after this turn.
+  virtual void stage_alone(const std::function<void()>& change) { change(); }
 
   /// The last message that is committed.
   virtual stream_seq committed() const = 0;

@@ -20,6 +20,7 @@ enum class answer_kind : uint8_t {
   only_if_committed, // if the disk fails, a call of the API gets an error, and others nothing
   keeper_signal,     // for no client: tells the `consumer_keeper` that its turn is committed
   snapshot_signal,   // the same for `stream_snapshots`
+  cold_signal,       // and for `stream_offloader`
   receipt,           // stands for the answers to stamped publishes: `publish_inlet`
 };
 

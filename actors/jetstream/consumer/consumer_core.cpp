@@ -442,6 +442,14 @@ void consumer_core::on_settled(std::string_view subject, std::span<const stream_
   if (order_ && order_->on_removed(gone, subject)) wake();
 }
 
+void consumer_core::on_settled_span(const storage::message_span& gone) {
+  cursor_.on_settled_span(gone);
+  if (!ledger_.held().empty() && gone.last >= ledger_.held().begin()->first
+      && gone.first < cursor_.position())
+    is_order_outdated_ = true;
+  wake();
+}
+
 void consumer_core::on_emptied() {
   cursor_.on_emptied();
   if (!holds_messages() || !order_) return;

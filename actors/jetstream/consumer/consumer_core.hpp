@@ -151,6 +151,7 @@ public:
   void on_remove(stream_seq seq, std::string_view subject, bool advise, std::int64_t now);
   /// As the cursor's.
   void on_settled(std::string_view subject, std::span<const stream_seq> gone);
+  void on_settled_span(const storage::message_span& gone);
   void on_emptied();
   /// Drops the pending messages before `seq`.
   void on_remove_before(stream_seq seq, bool advise, std::int64_t now);
@@ -247,6 +248,7 @@ private:
   delivery_pace pace_;
   std::unique_ptr<dead_letters> letters_; // these two are null without their options
   std::unique_ptr<key_order> order_;
+  bool is_order_outdated_ = false; // cold messages have left it, whose sequences are unknown
   struct pinned_client {
     std::string id, group;
     std::int64_t since = 0;     // wall

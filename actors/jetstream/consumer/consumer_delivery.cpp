@@ -47,6 +47,8 @@ void consumer_core::save_position() {
 
 delivery_step consumer_core::deliver(delivery_sink& out, std::int64_t& budget, std::int64_t now) {
   if (!letters_ && !order_) return deliver_some(out, budget, now);
+  if (std::exchange(is_order_outdated_, false) && order_)
+    order_ = std::make_unique<key_order>(host_, ledger_, cursor_, order_->tokens());
   std::optional<delivery_step> stop;
   if (letters_) stop = letters_->work(budget, steady(now));
   if (!stop && order_) stop = order_->prepare(budget);

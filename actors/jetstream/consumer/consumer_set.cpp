@@ -296,17 +296,26 @@ void consumer_set::before_remove_before(stream_seq seq) {
     consumer.on_remove_before(seq, false, now_);
 }
 
-std::size_t consumer_set::on_settled(std::string_view subject, std::span<const stream_seq> gone) {
+std::size_t consumer_set::tell_settled(std::string_view subject, const auto& tell) {
   if (consumers_.empty()) return 0;
   const stream_seq front = stream_.store().marks().live;
   std::size_t told = 0;
   by_filter_.any_of(subject, [&](consumer_core* one) {
-    one->on_settled(subject, gone);
+    tell(*one);
     one->on_remove_before(front, true, now_);
     ++told;
     return false;
   });
   return told / consumers_per_step;
+}
+
+std::size_t consumer_set::on_settled(std::string_view subject, std::span<const stream_seq> gone) {
+  return tell_settled(subject, [&](consumer_core& one) { one.on_settled(subject, gone); });
+}
+
+std::size_t consumer_set::on_settled_span(std::string_view subject,
+                                          const storage::message_span& gone) {
+  return tell_settled(subject, [&](consumer_core& one) { one.on_settled_span(gone); });
 }
 
 void consumer_set::on_emptied() {

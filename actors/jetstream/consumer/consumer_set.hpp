@@ -168,6 +168,9 @@ private:
   void on_remove(stream_seq seq, std::string_view subject) override;
   void before_remove_before(stream_seq seq) override;
   std::size_t on_settled(std::string_view subject, std::span<const stream_seq> gone) override;
+  std::size_t on_settled_span(std::string_view subject, const storage::message_span& gone) override;
+  /// Calls `tell` for the consumers of the subject, and returns the steps.
+  std::size_t tell_settled(std::string_view subject, const auto& tell);
   void on_emptied() override;
 
   stream_core& stream_;

@@ -168,6 +168,24 @@ void message_cursor::on_settled(std::string_view subject, std::span<const stream
   uncount(messages);
 }
 
+void message_cursor::on_settled_span(const storage::message_span& gone) {
+  const stream_seq front = store_->marks().live;
+  listed_.erase_before(front);
+  const auto touched = std::ranges::upper_bound(overtaken_, gone.first, {},
+                                                [](const auto& one) { return end_of(one); });
+  const bool is_touched = touched != overtaken_.end() && touched->first <= gone.last;
+  if (gone.last < search_ && !is_touched) return;
+  const bool is_counted =
+      gone.first >= search_
+      || (is_touched && touched->first <= gone.first && gone.last < end_of(*touched));
+  if (is_counted && !count_) return uncount(gone.messages);
+  // The cursor stood among those messages, and only their object knows where.
+  set_counted(0);
+  search_is_match_ = false;
+  search_ = std::max(search_, front);
+  count_.emplace(search_);
+}
+
 void message_cursor::on_emptied() {
   count_.reset();
   listing_.reset();

@@ -62,6 +62,7 @@ public:
   void on_append(stream_seq seq, std::string_view subject);
   void on_remove(stream_seq seq, std::string_view subject);
   void on_settled(std::string_view subject, std::span<const stream_seq> gone);
+  void on_settled_span(const storage::message_span& gone);
   void on_emptied();
 
 private:

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/meta/migration_port.hpp"
 #include "actors/reactor/processors.hpp"
 
@@ -213,6 +214,7 @@ void account_switch::apply_limits() {
   const std::lock_guard lock(catalog_.mutex);
   catalog_.options = std::move(next);
   catalog_.max_payload = options->max_payload;
+  catalog_.cold = parts_.storage->cold;
 }
 
 } // namespace troupe::jetstream

@@ -319,6 +319,7 @@ offer_call assigned_streams::offer_with(const std::map<std::uint64_t, std::uint6
       offered_stream& one = out.streams.emplace_back();
       one.stream = {stream.id(), account, name, meta.config, meta.created, {}, {}, {}};
       one.stream.moves.group = meta.group;
+      one.stream.moves.has_cold = meta.has_cold;
       for (const std::uint64_t peer : meta.peers)
         one.stream.peers.push_back(raft::node_id{peer});
       if (meta.peers.empty()) one.stream.peers.push_back(parts_.tools->cluster->self);

@@ -4,6 +4,7 @@
 #include <exception>
 #include <utility>
 
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/imported/held_copies.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/jetstream/members/forked_files.hpp"
@@ -83,6 +84,13 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
   }
   if (std::holds_alternative<release_copy>(job.order))
     setup.awaits_catalog = parts.tools->cluster->level.get() >= held_publishes.since;
+  // An import or an earlier release may have stored such a configuration.
+  if (storage::stream_meta meta = job.stream.meta;
+      meta.id != 0 && !std::exchange(meta.has_cold, true) && is_tiered_stream(setup.config)
+      && (!parts.tools->cluster || parts.tools->cluster->level.get() >= cold_storage.since)) {
+    if (auto ok = parts.storage->directory->update(meta); !ok) return ok;
+    job.done.stored = job.stream.meta = std::move(meta);
+  }
   const auto place = place_of(*parts.storage, job.stream.meta, setup.config, job.carried.files);
   if (!place) return place.error();
   job.files = setup.files = place->files;
@@ -104,6 +112,13 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
 
 result<void> remove_stream_folder(node_storage& node, std::uint64_t id) {
   return with_reserve(node, [id](auto& store) { return store.remove(id); });
+}
+
+/// The catalog notes the prefixes of its own streams, and a dropped replica deletes nothing.
+bool ends_objects(const slot_order& order) {
+  const auto* restored = std::get_if<slot_orders::end_restore>(&order);
+  return restored != nullptr ? !restored->is_recovery
+                             : std::holds_alternative<slot_orders::remove>(order);
 }
 
 result<void> quarantine_stream(node_storage& node, const disk_job& job) {
@@ -151,7 +166,8 @@ result<void> run_step(const manager_parts& parts, disk_job& job) {
   case step_kind::record_empty_start:
     return node.watch->add_empty_start(meta, node.directory->directory_of(meta.id));
   case step_kind::remove_folder:
-    return remove_stream_folder(node, meta.id);
+    if (!ends_objects(job.order)) return remove_stream_folder(node, meta.id);
+    return with_reserve(node, [&](auto&) { return node.delete_stream(meta); });
   case step_kind::quarantine:
     return quarantine_stream(node, job);
   case step_kind::open_files:
@@ -198,6 +214,7 @@ result<stream_place> place_of(const node_storage& node, const storage::stream_me
     out.store.on_lost = node.watch->listener(meta, out.store.directory);
     out.store.on_read_failure = read_failure_listener(meta);
     if (node.setup.pages) out.store.cache = node.setup.cache;
+    if (node.cold) out.store.cold = cold_access_for(node.cold, {meta.account, meta.name});
     out.store.on_bad_index = [](const std::string& path) {
       log::warn("JetStream: the index file \"{}\" is damaged or missing, and is built anew", path);
     };

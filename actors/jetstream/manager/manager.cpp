@@ -60,6 +60,8 @@ public:
           work([&] { requests_.take(request); });
         },
         [this](const numbered_order_ptr& order) { work([&] { take(order); }); },
+        [this](const begin_recovery& order) { recover(order); },
+        [this](const end_recovery& order) { recover(order); },
         [this](const disk_job_ptr& job) { work([&] { supervisor_.on_job_done(*job); }); },
         [this](const order_result_ptr& done) { work([&] { assigned_.on_files_done(done); }); },
         [this](const restore_job_ptr& job) { work([&] { backups_.complete(job); }); },
@@ -118,6 +120,10 @@ private:
     if (!finishing_.empty()) return;
     if (std::holds_alternative<open_domain>(order->what)) requests_.on_joining();
     assigned_.take(order);
+  }
+
+  void recover(const auto& order) {
+    if (finishing_.empty()) work([&] { recover_stream(parts_, supervisor_, order); });
   }
 
   void request(std::uint64_t number, const stream_handle& stream, const stream_call& what) {

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "actors/jetstream/manager/manager_requests.hpp"
+#include "actors/jetstream/manager/recovery_orders.hpp"
 #include "actors/jetstream/meta/meta_actor.hpp"
 
 namespace troupe::jetstream {
@@ -33,6 +34,8 @@ struct volume_grew {};
 using manager_handle = caf::typed_actor<
     // From the gates and the meta actor.
     caf::reacts_to<api_request_ptr>, caf::reacts_to<numbered_order_ptr>,
+    // From `troupe cold recover`.
+    caf::reacts_to<begin_recovery>, caf::reacts_to<end_recovery>,
     // Results of other threads.
     caf::reacts_to<disk_job_ptr>, caf::reacts_to<order_result_ptr>, caf::reacts_to<restore_job_ptr>,
     caf::reacts_to<gates_updated>, caf::reacts_to<stream_failed>, caf::reacts_to<volume_grew>,
@@ -52,6 +55,8 @@ manager_handle start_manager(manager_parts parts, std::shared_ptr<node_context> 
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::restore_job_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::numbered_order_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::begin_recovery)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::end_recovery)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::disk_job_ptr)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::gates_updated)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::jetstream::account_turn)

@@ -217,7 +217,7 @@ void manager_requests::create(const call_ptr& c) {
   confine_stream(asked.config, c->request->headers);
   bool exists = false;
   if (const auto why = c->of->registry.check_create(c->what.stream, asked.config, asked.pedantic,
-                                                    catalog_.rules_for(*limits), exists))
+                                                    catalog_.rules_for(*c->of, *limits), exists))
     return refuse(c, *why);
   if (there != nullptr) return describe(c, *there, stream_create_response);
   supervisor_.create(*c->of, asked.config, false, 0,
@@ -234,7 +234,7 @@ void manager_requests::update(const call_ptr& c, bool has_checked) {
   if (stream != nullptr && !stream->actor) return refuse(c, stream->offline_error());
   confine_stream(asked.config, c->request->headers);
   if (const auto why = c->of->registry.check_update(c->what.stream, asked.config, asked.pedantic,
-                                                    catalog_.rules_for(*limits)))
+                                                    catalog_.rules_for(*c->of, *limits)))
     return refuse(c, *why);
   if (has_checked
       || asked.config.consumer_limits == c->of->registry.find(asked.config.name)->consumer_limits)

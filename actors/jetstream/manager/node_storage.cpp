@@ -4,6 +4,8 @@
 #include <filesystem>
 #include <utility>
 
+#include "actors/jetstream/cold/claim_file.hpp"
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/manager/domain_files.hpp"
 #include "actors/jetstream/manager/store_watch.hpp"
 #include "actors/observe/logger.hpp"
@@ -167,6 +169,14 @@ result<std::shared_ptr<node_storage>> node_storage::open(const config::server_op
                    "JetStream: " + ok.error().context + advice_on_owner(out->place)};
   if (can_replicate(options))
     if (auto ok = check_store_owner(*out, options.server_name); !ok) return ok.error();
+  if (options.cold) {
+    auto cold = cold_tools::open(*options.cold, setup.cold);
+    if (!cold) return cold.error();
+    out->cold = std::move(*cold);
+    auto claims = claim_file::open(out->disk, *out->directory);
+    if (!claims) return error{claims.error().code, "JetStream: " + claims.error().context};
+    out->claims = std::move(*claims);
+  }
   out->journal = std::make_unique<storage::journal>(*out->disk, out->directory->path(),
                                                     out->setup.journal_bytes);
   out->reserve = std::make_unique<storage::disk_reserve>(*out->disk, out->directory->path(),
@@ -185,6 +195,14 @@ result<void> node_storage::mark_removed() const {
   return storage::replace_file(*disk, directory->path() + removed_file, {});
 }
 
+result<void> node_storage::delete_stream(const storage::stream_meta& meta) const {
+  if (!claims || !meta.has_cold) return directory->remove(meta.id);
+  if (auto ok = claims->apply(left_prefix{meta.id}); !ok) return ok;
+  auto removed = directory->remove(meta.id);
+  if (!removed) static_cast<void>(claims->apply(left_prefix{meta.id, prefix_stage::kept}));
+  return removed;
+}
+
 void node_storage::close() {
   readers.stop();
   openers.stop();
@@ -196,6 +214,7 @@ void node_storage::close() {
   syncers.stop();
   if (lineage) lineage->close();
   watch->close();
+  if (cold) cold->stop(); // late, since a share may hang
   descriptors.reset();
   directory.reset();
 }

@@ -26,6 +26,8 @@ namespace troupe::jetstream {
 storage::store_keys store_keys_of(const config::jetstream_options& options);
 
 class store_watch;
+class claim_file;
+struct cold_tools;
 
 struct node_storage {
   /// Its errors keep the node from starting, or refuse a reload.
@@ -35,6 +37,9 @@ struct node_storage {
   void close();
   /// Sets `was_removed` for later starts. Waits for the disk.
   result<void> mark_removed() const;
+  /// Removes the folder of a stream that ends for good without a catalog's order, and first leaves
+  /// its cold objects for deletion. Waits for the disk.
+  result<void> delete_stream(const storage::stream_meta& meta) const;
 
   storage_setup setup;
   store_place place;
@@ -53,6 +58,8 @@ struct node_storage {
   work_lane readers{"read"}, compactors{"compact"}, memory_compactors{"compact-memory"};
   work_lane openers{"open"}, closers{"close"}; // apart, or a slow open would use descriptors up
   std::shared_ptr<storage::file_opener> opener;
+  std::shared_ptr<cold_tools> cold;      // nullptr: no `cold_storage`
+  std::shared_ptr<claim_file> claims;    // with `cold`
   std::shared_ptr<raft::log_writer> log; // nullptr: the node cannot join a JetStream cluster
   bool was_removed = false;              // from that cluster, before this start
   raft::membership members;              // of its meta group, at this start

@@ -148,7 +148,10 @@ void slot_core::plan(const slot_orders::create& order) {
 void slot_core::plan(const slot_orders::end_restore& order) {
   if (!is(slot_state::restoring) || stream_.id() != order.id) {
     now_.how = deleted_meanwhile();
-    if (!order.memory) add(step_kind::remove_folder).meta.id = order.id;
+    if (order.memory) return;
+    storage::stream_meta& gone = add(step_kind::remove_folder).meta;
+    gone.id = order.id;
+    gone.has_cold = order.has_cold;
     return;
   }
   set_state(slot_state::closed);
@@ -157,6 +160,7 @@ void slot_core::plan(const slot_orders::end_restore& order) {
     now_.how = error{errc::unavailable, "the transfer has failed"};
     return;
   }
+  stream_.meta.has_cold |= order.has_cold;
   add(step_kind::store_restored);
   if (!order.stays_closed) plan_opening();
 }
@@ -166,7 +170,9 @@ void slot_core::plan(const slot_orders::update& order) {
     now_.how = error{errc::unavailable, "the stream has ended meanwhile"};
     return;
   }
-  add(step_kind::store_config).meta.config = order.config;
+  storage::stream_meta& next = add(step_kind::store_config).meta;
+  next.config = order.config;
+  next.has_cold |= order.is_tiered;
   add(step_kind::change);
 }
 
@@ -236,6 +242,7 @@ void slot_core::plan_replica(const slot_orders::assign& order) {
   meta.version = value(stream.version);
   meta.group = stream.group();
   meta.peers = stored_peers_of(stream);
+  meta.has_cold = stream.moves.has_cold;
   stream_.is_listed = true;
   stream_.is_sound =
       stream.assigned > (is_in_memory ? order.memory_sound_after : order.files_sound_after);
@@ -271,6 +278,7 @@ bool slot_core::plan_alignment(const slot_orders::assign& order) {
   if (meta.domain != 0 && meta.version == 0) add(step_kind::record_empty_start);
   storage::stream_meta& next = add(step_kind::store_config).meta;
   next.config = stream.config;
+  next.has_cold |= stream.moves.has_cold;
   next.domain = value(order.domain);
   next.version = value(stream.version);
   next.peers = stored_peers_of(stream);

@@ -87,9 +87,12 @@ struct end_restore {
   std::shared_ptr<storage::file_system> memory{}; // the files of a memory stream
   bool awaits_catalog = false;                    // as in `stream_setup`
   bool stays_closed = false; // until the catalog assigns it, so that it starts in its group
+  bool has_cold = false;     // as in `stream_meta`
+  bool is_recovery = false;  // its objects were there before, and stay after a failure
 };
 struct update {
   std::string config;
+  bool is_tiered = false;
 };
 /// For a request. The folder of a stream that is `restoring` is left to `end_restore`.
 struct remove {};

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 
+#include "actors/jetstream/cold/cold_setup.hpp"
 #include "actors/jetstream/space/deferral_limits.hpp"
 #include "actors/jetstream/space/draft_limits.hpp"
 #include "storage/disk_reserve.hpp"
@@ -29,6 +30,7 @@ struct storage_setup {
   std::function<bool()> withholds_page{};     // see store_options
   deferral_limits deferral{};                 // a small log lowers its bytes
   draft_limits drafts{};                      // a small log has none
+  cold_setup cold{};
 };
 
 } // namespace troupe::jetstream

@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "actors/jetstream/api/stream_link.hpp"
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/manager/ask_streams.hpp"
 #include "config/version.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -106,7 +108,7 @@ void add_stream(jetstream_account_info& info, const stream_config* config) {
     const std::int64_t copies =
         info.tiers.empty() ? std::max<std::int64_t>(config->num_replicas, 1) : 1;
     (config->storage == storage_type::memory ? sum.reserved_memory : sum.reserved_storage) +=
-        as_bytes(std::min(config->max_bytes, INT64_MAX / copies)) * as_bytes(copies);
+        as_bytes(std::min(reserved_bytes_of(*config), INT64_MAX / copies)) * as_bytes(copies);
   };
   add(info.usage);
   const auto tier = info.tiers.find(tier_of(config != nullptr ? config->num_replicas : 1));
@@ -122,8 +124,16 @@ jetstream_server_limits stream_catalog::server_limits() const {
   return limits;
 }
 
-stream_registry::rules stream_catalog::rules_for(const jetstream_limits& account) const {
+std::string_view cold_obstacle_for(const cold_tools* cold, const std::string& account) {
+  if (cold == nullptr) return "a cold store: add the block jetstream.cold_storage on all servers";
+  if (cold->share_of(account)) return {};
+  return "a share of the cold store: add this account to cold_storage.accounts on all servers";
+}
+
+stream_registry::rules stream_catalog::rules_for(const account_entry& of,
+                                                 const jetstream_limits& account) const {
   stream_registry::rules by;
+  by.cold_obstacle = cold_obstacle_for(cold.lock().get(), of.it->name());
   by.account = account;
   by.server = server_limits();
   by.server_memory = options.max_memory;
@@ -147,6 +157,8 @@ stream_catalog::report(caf::actor_system& system, const observe::jetstream_query
   if (!lock) return error{errc::unavailable, "the JetStream manager did not answer in time"};
   all.options = options;
   all.options.key = all.options.prev_key = "";
+  if (const auto tools = cold.lock())
+    all.cold = std::make_shared<observe::cold_snapshot>(tools->snapshot());
   all.memory = as_bytes(usage->memory.used);
   all.storage = as_bytes(usage->disk.used);
   if (usage->disk.volume) all.headroom = as_bytes(usage->disk.volume->headroom());

@@ -75,11 +75,17 @@ struct account_entry {
   }
 };
 
+struct cold_tools;
+
+/// Returns what an account lacks to use cold storage, or the empty text. `cold` may be nullptr.
+std::string_view cold_obstacle_for(const cold_tools* cold, const std::string& account);
+
 struct stream_catalog {
   mutable std::timed_mutex mutex;
   std::map<std::string, account_entry, std::less<>> accounts;
   config::jetstream_options options; // max_memory and max_storage are those in force
   std::int64_t max_payload = 0;
+  std::weak_ptr<const cold_tools> cold; // of the storage, if that has one
   const std::shared_ptr<usage_meter> usage = std::make_shared<usage_meter>();
 
   /// For the manager. Entries of accounts stay for good.
@@ -100,7 +106,7 @@ struct stream_catalog {
   bool has_streams_of(raft::domain_id domain) const;
   jetstream_account_info info_of(const account_entry& account) const;
   jetstream_server_limits server_limits() const;
-  stream_registry::rules rules_for(const jetstream_limits& account) const;
+  stream_registry::rules rules_for(const account_entry& of, const jetstream_limits& account) const;
   unknown_fields strictness() const {
     return options.strict ? unknown_fields::refused : unknown_fields::ignored;
   }

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/overlap_finder.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 
@@ -32,8 +33,8 @@ std::size_t weight_of_config(const stream_config& config) {
 }
 
 std::int64_t reservation_of(const stream_config* config, storage_type kind) {
-  return config != nullptr && config->storage == kind ? std::max<std::int64_t>(config->max_bytes, 0)
-                                                      : 0;
+  if (config == nullptr || config->storage != kind) return 0;
+  return std::max<std::int64_t>(reserved_bytes_of(*config), 0);
 }
 
 /// The relations of subject.hpp take some tokens that merely begin with a wildcard for one.
@@ -113,6 +114,7 @@ stream_rules_context stream_registry::context_for(const stream_config& config, b
     context.file = {by.in_cluster->reserved_storage};
   }
   context.pedantic = pedantic;
+  context.cold_obstacle = by.cold_obstacle;
   context.find_stream = [this](std::string_view name) { return find(name); };
   return context;
 }

@@ -30,6 +30,7 @@ public:
       std::int64_t streams = 0, reserved_memory = 0, reserved_storage = 0;
     };
     std::optional<others> in_cluster;
+    std::string_view cold_obstacle{}; // see stream_rules_context
   };
 
   /// `config` gets its defaults. Nothing: it may be created, or `exists` if it is there as wanted.
@@ -54,7 +55,7 @@ public:
     return at == configs_.end() ? nullptr : &at->second;
   }
   std::size_t size() const { return configs_.size(); }
-  /// Bytes that streams have reserved by `max_bytes`; without the stream of that name.
+  /// Bytes that streams have reserved (`reserved_bytes_of`); without the stream of that name.
   std::int64_t reserved(storage_type kind, std::string_view without = {}) const;
   /// The names of those with a subject that could match `filter`, in order.
   std::vector<std::string> names(std::string_view filter) const;

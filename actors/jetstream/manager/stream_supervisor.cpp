@@ -13,6 +13,7 @@
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -60,7 +61,7 @@ void stream_supervisor::enter_stored(const storage::stream_meta& meta) {
   storage::store_directory& directory = *parts_.storage->directory;
   if (meta.config.empty() && meta.unsupported.empty()) {
     log::warn("Stream '{} > {}': removing an unfinished restore", meta.account, meta.name);
-    if (auto ok = directory.remove(meta.id); !ok) log::error("{}", ok.error().context);
+    if (auto ok = parts_.storage->delete_stream(meta); !ok) log::error("{}", ok.error().context);
     return;
   }
   stream_entry& stream = catalog_.accounts[meta.account].streams[meta.name];
@@ -137,23 +138,30 @@ void stream_supervisor::when_settled(const std::string& account,
 }
 
 void stream_supervisor::create(account_entry& of, const stream_config& config, bool is_restore,
-                               std::int64_t created, on_done then) {
+                               std::int64_t created, on_done then, std::uint64_t recovered) {
   slot_orders::create order;
   (config.storage == storage_type::memory ? order.memory_id : order.meta.id) =
-      random_seed() | std::uint64_t{1} << 63;
+      recovered != 0 ? recovered : random_seed() | std::uint64_t{1} << 63;
   order.meta.account = of.it->name();
   order.meta.name = config.name;
   order.meta.config = to_json(config);
   order.meta.created = created != 0 ? created : cluster_time();
+  // An unfinished stream with this flag leaves its objects for deletion.
+  order.meta.has_cold = recovered == 0 && is_tiered_stream(config);
   order.is_restore = is_restore;
   reserve(of, config, std::move(order), std::move(then));
 }
 
 void stream_supervisor::update(account_entry& of, const stream_config& config, on_done then) {
   stream_config larger = config;
-  if (const stream_config* old = of.registry.find(config.name))
-    larger.max_bytes = std::max(config.max_bytes, old->max_bytes);
-  reserve(of, larger, slot_orders::update{to_json(config)}, std::move(then));
+  const stream_config* old = of.registry.find(config.name);
+  if (old != nullptr && reserved_bytes_of(*old) > reserved_bytes_of(config)) {
+    larger.max_bytes = reserved_bytes_of(*old);
+    if (cold_rules_of(config).local_bytes)
+      larger.metadata[std::string(local_bytes_key)] = std::to_string(larger.max_bytes);
+  }
+  reserve(of, larger, slot_orders::update{to_json(config), is_tiered_stream(config)},
+          std::move(then));
 }
 
 void stream_supervisor::reserve(account_entry& of, const stream_config& config, slot_order order,

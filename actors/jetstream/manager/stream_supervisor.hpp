@@ -51,8 +51,9 @@ public:
   /// For each stream of the account that is there or has orders. `how` is the last failure.
   void submit_to_all(const std::string& account, const slot_order& order, on_done then);
   /// Both reserve the name, the subjects and the space at once. `created` 0: now.
+  /// `recovered` is the id of a stream whose objects are there already, or 0.
   void create(account_entry& of, const stream_config& config, bool is_restore, std::int64_t created,
-              on_done then);
+              on_done then, std::uint64_t recovered = 0);
   void update(account_entry& of, const stream_config& config, on_done then);
   /// `then` follows the orders that these streams have now.
   void when_settled(const std::string& account, const std::vector<std::string>& names,

@@ -7,7 +7,6 @@
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
-#include "protocol/invariant.hpp"
 #include "protocol/jetstream/publish_headers.hpp"
 #include "storage/consumer/consumer_file.hpp"
 #include "storage/replica/mending.hpp"
@@ -58,7 +57,9 @@ result<group_files> group_files::open(storage::file_system& files,
   if (prepared) {
     out.store_ = {prepared, prepared->messages.store.get()};
   } else {
-    auto opened = open_store(files, options, window, cluster_time());
+    storage::store_options paging = options;
+    paging.pages = static_cast<bool>(files.open(options.directory + "/cold.log"));
+    auto opened = open_store(files, std::move(paging), window, cluster_time());
     if (!opened) return opened.error();
     for (const std::string& note : opened->store->recovery().notes)
       log::warn("JetStream: {}", note);
@@ -137,9 +138,12 @@ result<void> group_files::apply(std::span<const raft::log_entry> entries) {
   const storage::apply_listener listener = listener_of_ids(store_->ids());
   for (const raft::log_entry& entry : entries) {
     if (entry.kind != raft::entry_kind::command || !entry.body) continue;
-    const auto missing = replica.apply(entry.at, *entry.body, false, listener);
-    if (!missing) return missing.error();
-    invariant(!*missing); // this store is not paged
+    for (;;) { // only a store with cold messages is paged here
+      const auto missing = replica.apply(entry.at, *entry.body, false, listener);
+      if (!missing) return missing.error();
+      if (!*missing) break;
+      if (auto ok = store_->prefetch(**missing)(); !ok) return ok;
+    }
   }
   return write();
 }
@@ -171,7 +175,8 @@ result<void> group_files::leave_group() {
 result<void> group_files::begin_group(const unfiled_state& unfiled) {
   std::vector<storage::stored_consumer> all = unfiled.complete(
       consumers_->take_entries(), is_in_memory_ ? storage::medium::memory : storage::medium::disk);
-  const raft::log_position at{store_->mark().index + beyond_first_entries, raft::term_number{1}};
+  const raft::log_position at{storage::cold_reach_of(*store_) + beyond_first_entries,
+                              raft::term_number{1}};
   store_->set_mark(at);
   return replace_consumers(at, std::move(all));
 }

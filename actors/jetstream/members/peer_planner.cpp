@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "actors/jetstream/members/peer_steps.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 
 namespace troupe::jetstream {
 
@@ -25,7 +26,7 @@ const stream_config& peer_planner::config_of(const stream_assignment& stream) co
 std::uint64_t peer_planner::need_of(const stream_assignment& stream,
                                     const stream_config& config) const {
   return std::max(view_.size_of(stream.id),
-                  static_cast<std::uint64_t>(std::max<std::int64_t>(config.max_bytes, 0)));
+                  static_cast<std::uint64_t>(std::max<std::int64_t>(reserved_bytes_of(config), 0)));
 }
 
 peer_planner::bytes_by_node& peer_planner::needs() {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -54,11 +55,12 @@ stream_registry::rules stream_admission::rules_for(const stream_config& config) 
   by.account = call_.limits;
   by.server = call_.server;
   by.server.size_factor = view_.request_size_factor;
+  if (view_.cold_obstacle) by.cold_obstacle = view_.cold_obstacle(call_.account);
   stream_registry::rules::others sums;
   const auto reserve = [&sums](const stream_config& of, std::int64_t times) {
     std::int64_t& sum =
         of.storage == storage_type::memory ? sums.reserved_memory : sums.reserved_storage;
-    sum = saturated_sum(sum, of.max_bytes, times);
+    sum = saturated_sum(sum, reserved_bytes_of(of), times);
   };
   if (by.account.max_streams > 0 || by.account.max_memory >= 0 || by.account.max_storage >= 0) {
     for (const counted_stream& other : others(config)) {
@@ -101,11 +103,11 @@ std::optional<api_error> stream_admission::check_scaling(const stream_config& ne
   };
   std::int64_t used =
       saturated_sum(0, size_of(*in.streams.at(call_.stream), next), copies_of(next));
-  std::int64_t reserved = saturated_sum(0, next.max_bytes, copies_of(next));
+  std::int64_t reserved = saturated_sum(0, reserved_bytes_of(next), copies_of(next));
   for (const auto& [entry, config] : rest) {
     if (config->storage != next.storage) continue;
     used = saturated_sum(used, size_of(*entry, *config), copies_of(*config));
-    reserved = saturated_sum(reserved, config->max_bytes, copies_of(*config));
+    reserved = saturated_sum(reserved, reserved_bytes_of(*config), copies_of(*config));
   }
   const std::int64_t limit =
       next.storage == storage_type::memory ? limits.max_memory : limits.max_storage;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/cluster_clock.hpp"
@@ -100,6 +101,7 @@ void domain_report::apply_usage() const {
     for (const auto& [name, account] : setup_.local->accounts)
       for (const storage_type kind : {storage_type::file, storage_type::memory})
         count_others(name, account, kind, all);
+    if (setup_.cold) setup_.cold->board.set_bytes_elsewhere(all.objects_elsewhere());
   });
 }
 

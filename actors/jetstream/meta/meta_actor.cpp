@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/imported/copy_exchange.hpp"
 #include "actors/jetstream/members/cluster_upgrade.hpp"
@@ -62,7 +63,9 @@ private:
   void serve_in_turn(raft::node_id from, call_body call, call_port::on_reply reply);
   void serve(raft::node_id from, call_body call, call_port::on_reply reply);
 
-  void send_edit(const consumer_edit& edit, const consumer_board::on_reply& then);
+  void send_edit(call_body edit, const consumer_board::on_reply& then);
+  void tell_cold_actor();
+  void exchange_claim_facts();
   void obey(const operator_order& order);
   void survey();
   raft::node_facts own_facts() const;
@@ -102,6 +105,7 @@ private:
   std::optional<domain_report> domain_report_;
 
   restart_budget restarts_{meta_restarts, std::chrono::minutes(1)};
+  claim_domain told_claims_;
   std::string failure_, last_failure_;
   std::tuple<raft::node_id, bool, std::size_t, bool> reported_; // changes are reported at once
   bool stands_aside_ = false;                                   // as the gates know
@@ -168,6 +172,12 @@ meta_actor::behavior_type meta_actor::make_behavior() {
       [this](const propose_consumer_edit& what) {
         work([&] { send_edit(what.edit, what.reply); });
       },
+      [this](const propose_claim_edit& what) {
+        const auto then = [reply = what.reply](const std::string& refusal) {
+          reply(refusal.empty() ? result<void>{} : error{errc::unavailable, refusal});
+        };
+        work([&] { send_edit(what.edit, then); });
+      },
       [this](const stream_unlisted&) {
         work([this] {
           if (reconciler_) reconciler_->on_unlisted();
@@ -214,6 +224,7 @@ void meta_actor::work(const std::function<void()>& first) {
   } catch (const std::exception& e) {
     on_failure(e.what());
   }
+  if (setup_.cold) tell_cold_actor();
   if (to_manager_) std::ranges::for_each(std::exchange(orders_, {}), to_manager_);
   alarm_.not_after(
       std::min({survey_at_, calls_->next_due(), router_->next_due(), rescue_->next_due()}));
@@ -305,11 +316,35 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
   reply(std::move(out));
 }
 
-void meta_actor::send_edit(const consumer_edit& edit, const consumer_board::on_reply& then) {
+void meta_actor::tell_cold_actor() {
+  claim_domain now{.is_single = standing_.is_single};
+  if (meta_ && meta_->has_been_current()) {
+    now.has_low_level = context_.port.level() < cold_storage.since;
+    if (!now.has_low_level) now.state = meta_->catalog().claims();
+    now.is_current = meta_->member().leader() != raft::node_id{} && meta_->member().is_current();
+    now.term = meta_->leading_term();
+  }
+  if (std::exchange(told_claims_, now) != now) setup_.to_cold(std::move(now));
+}
+
+void meta_actor::exchange_claim_facts() {
+  std::vector<raft::node_id> finders;
+  for (const raft::peer_state& peer : context_.port.peers())
+    if (peer.is_up && peer.facts.domain == domain_ && peer.facts.finds_cold_claim)
+      finders.push_back(peer.id);
+  own_.finds_cold_claim = setup_.cold && setup_.cold->claims.get().may_write;
+  // A node that has yet to look is not reluctant, or each start would move leaders.
+  const bool is_barred = !setup_.cold || setup_.cold->options.read_only
+                         || !setup_.cold->claims.whole().missing_claim.empty();
+  context_.tools.lacks_cold_claim = is_barred && !finders.empty();
+  if (setup_.cold) setup_.cold->claims.set_finders(std::move(finders));
+}
+
+void meta_actor::send_edit(call_body edit, const consumer_board::on_reply& then) {
   constexpr std::chrono::seconds timeout{3};
   const raft::node_id leader = meta_ ? meta_->member().leader() : raft::node_id{};
   if (leader == raft::node_id{}) return then("the cluster has no meta leader");
-  calls_->call(leader, edit, home().now() + timeout, [then](const call_reply& reply) {
+  calls_->call(leader, std::move(edit), home().now() + timeout, [then](const call_reply& reply) {
     then(reply.outcome == call_outcome::done ? reply.response : "the meta leader does not answer");
   });
 }
@@ -328,6 +363,7 @@ void meta_actor::survey() {
   links_ = setup_.census();
   gateways_.insert(links_->gateways.begin(), links_->gateways.end());
   own_ = own_facts();
+  exchange_claim_facts();
   for (const raft::peer_state& peer : context_.port.peers())
     context_.tools.board->beyond_leaf.on_peer(
         peer.id, {.has_outpost = own_.is_outpost || peer.facts.is_outpost,
@@ -422,12 +458,15 @@ domain_view meta_actor::view_of() {
   }
   view.size_of = [board = context_.tools.board](std::uint64_t id) {
     return board->with_directory(
-        [id](const stream_directory& all) { return all.figures_of(id).bytes; });
+        [id](const stream_directory& all) { return all.figures_of(id).local_bytes(); });
   };
   const std::lock_guard lock(setup_.local->mutex);
   view.unique_tag = setup_.local->options.unique_tag;
   view.max_ha_assets = setup_.local->options.max_ha_assets;
   view.request_size_factor = setup_.local->options.request_size_factor;
+  view.cold_obstacle = [cold = setup_.local->cold](const std::string& account) {
+    return cold_obstacle_for(cold.lock().get(), account);
+  };
   return view;
 }
 

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "actors/jetstream/api/api_front.hpp"
+#include "actors/jetstream/cold/cold_actor.hpp"
 #include "actors/jetstream/consumer/consumer_board.hpp"
 #include "actors/jetstream/manager/stream_catalog.hpp"
 #include "actors/jetstream/members/operator_order.hpp"
@@ -47,7 +48,8 @@ using meta_handle =
                      caf::reacts_to<order_result_ptr>, caf::reacts_to<take_turn>,
                      caf::reacts_to<raft::log_result>, caf::reacts_to<propose_consumer_edit>,
                      caf::reacts_to<stream_unlisted>, caf::reacts_to<found_domain>,
-                     caf::reacts_to<operator_order>, caf::reacts_to<finish_meta>>;
+                     caf::reacts_to<operator_order>, caf::reacts_to<propose_claim_edit>,
+                     caf::reacts_to<finish_meta>>;
 
 /// The actor's latest word for monitoring. Any thread.
 class meta_board {
@@ -77,7 +79,9 @@ struct meta_setup {
   std::function<void(const raft::membership&)> set_members;
   /// Name, cluster and tags as they are configured now.
   std::function<raft::node_facts()> configured;
-  raft::domain_id domain{}; // of the store
+  raft::domain_id domain{};           // of the store
+  std::shared_ptr<cold_tools> cold{}; // these two are empty without `cold_storage`
+  std::function<void(claim_domain)> to_cold{};
 };
 
 meta_handle spawn_meta(reactor& home, meta_setup setup);

@@ -16,7 +16,10 @@ void fields(auto& io, change_call& x) {
   if (x.what == api_call::stream_update) io.since(reserved_restores.since, x.expected_version);
   else io.since(reserved_restores.since, x.restore);
 }
-void fields(auto& io, offered_stream& x) { io(x.stream, x.stream.moves.group, x.last); }
+void fields(auto& io, offered_stream& x) {
+  io(x.stream, x.stream.moves.group, x.last);
+  io.since(cold_storage.since, x.stream.moves.has_cold);
+}
 void fields(auto& io, offer_call& x) { io(x.streams); }
 void fields(auto& io, step_down_call& x) { io(x.body); }
 void fields(auto& io, report_call& x) { io(x.account, x.streams, x.wants_usage, x.update); }

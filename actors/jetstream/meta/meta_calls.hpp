@@ -174,7 +174,7 @@ using call_body =
     std::variant<call_reply, barrier_call, change_call, offer_call, removals_done, step_down_call,
                  report_call, peers_report, rescue_call, level_call, standings_call, seize_call,
                  dismissal_call, partial_offer, copies_call, consumers_call, ended_restores,
-                 restores_call, consumer_edit>;
+                 restores_call, consumer_edit, claim_edit>;
 
 struct call_message {
   std::uint64_t id = 0; // the caller's

@@ -5,6 +5,7 @@
 
 #include "actors/jetstream/meta/catalog_versions.hpp"
 #include "protocol/codec/field_codec.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/raft/names.hpp"
 
 namespace troupe::jetstream {
@@ -15,10 +16,20 @@ void fields(auto& io, stream_removal& x) { io(x.account, x.name); }
 void fields(auto& io, restore_begin& x) { io(x.stream); }
 void fields(auto& io, node_departure& x) { io(x.node, x.role); }
 void fields(auto& io, domain_state& x) { io(x.level, x.rescues, x.departures); }
-void fields(auto& io, peer_change& x) { io(x.kind, x.wanted, x.origin, x.origin_config, x.began); }
-void fields(auto& io, stream_moves& x) {
-  io(x.group, x.founder, x.leaving, x.change);
+/// `has_cold` is a bit beside the kind of the change, since level 3 has stores without that flag.
+template <class Codec>
+void fields(Codec& io, stream_moves& x) {
+  constexpr unsigned cold_bit = 0x40;
+  const unsigned cold = io.level() >= cold_storage.since ? cold_bit : 0;
+  peer_change& change = x.change;
+  auto kind = static_cast<std::uint8_t>(std::to_underlying(change.kind) | (x.has_cold ? cold : 0));
+  io(x.group, x.founder, x.leaving, kind, change.wanted, change.origin, change.origin_config,
+     change.began);
   io.since(shrinking_evacuation.since, x.evacuated);
+  if constexpr (std::same_as<Codec, field_reader>) {
+    change.kind = static_cast<change_kind>(kind & ~cold);
+    x.has_cold = (kind & cold) != 0;
+  }
 }
 void fields(auto& io, catalog_snapshot& x) { io(x.domain, x.at, x.members, x.catalog); }
 
@@ -55,6 +66,8 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
     return begin_restore(begin->stream);
   } else if (const auto* edit = std::get_if<consumer_edit>(&command)) {
     consumers_.apply(*edit);
+  } else if (const auto* claim = std::get_if<claim_edit>(&command)) {
+    edit_claims(*claim);
   } else if (const auto* end = std::get_if<restore_end>(&command)) {
     if (const assignment_ptr open = find_restore(end->account, end->name);
         open && open->id == end->id)
@@ -66,9 +79,22 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
     else if (stream.assigned == raft::log_index{}) stream.assigned = at;
     stream.version = at + version_base(domain_.rescues);
     stream.steady = before ? steady_peers(*before, stream) : std::vector<raft::node_id>{};
+    stream.moves.has_cold |= before && has_cold(*before);
     return put(std::move(stream));
   }
   return {};
+}
+
+bool meta_catalog::has_cold(const stream_assignment& stream) const {
+  return stream.moves.has_cold
+         || (domain_.level >= cold_storage.since
+             && is_tiered_stream(*account(stream.account).registry.find(stream.name)));
+}
+
+void meta_catalog::edit_claims(const claim_edit& edit) {
+  auto next = std::make_shared<claim_state>(*claims_);
+  next->apply(edit);
+  claims_ = std::move(next);
 }
 
 // A leader with a stale catalog may follow any wish since the group has last settled.
@@ -110,6 +136,10 @@ result<void> meta_catalog::put(stream_assignment stream) {
   if (stream.peers.empty() || config->name != stream.name)
     return error{errc::malformed, "a stream has no peers, or two names"};
   end_restore(stream.account, stream.name);
+  stream.moves.has_cold |= domain_.level >= cold_storage.since && is_tiered_stream(*config);
+  // A stream that comes back, as from an old store, keeps what is left of its objects.
+  if (const left_prefix* left = claims_->find_left(stream.id))
+    edit_claims(left_prefix{stream.id, prefix_stage::deleted, left->claim});
   catalog_account& in = accounts_[stream.account];
   if (const assignment_ptr before = find(stream.account, stream.name))
     count(*before, *in.registry.find(stream.name), -1);
@@ -126,6 +156,7 @@ void meta_catalog::remove(const stream_removal& which) {
   stream_tombstone tombstone{stream->id, which.account, which.name, stream->peers};
   std::ranges::copy(stream->moves.leaving, std::back_inserter(tombstone.nodes));
   if (drop_gone_nodes(tombstone)) add_tombstone(std::move(tombstone));
+  if (has_cold(*stream) && claims_->owner.id != 0) edit_claims(left_prefix{stream->id});
   consumers_.erase(which.account, which.name);
   in.erase(which.name);
   if (in.streams.empty()) accounts_.erase(which.account);
@@ -224,8 +255,9 @@ void meta_catalog::count(const stream_assignment& stream, const stream_config& c
 void meta_catalog::count_bytes(const stream_assignment& stream, const stream_config& config,
                                std::int64_t sign) {
   // Wraps instead of overflowing, so that a removal undoes any addition.
-  const auto reserved = static_cast<std::uint64_t>(std::max<std::int64_t>(config.max_bytes, 0))
-                        * static_cast<std::uint64_t>(sign);
+  const auto reserved =
+      static_cast<std::uint64_t>(std::max<std::int64_t>(reserved_bytes_of(config), 0))
+      * static_cast<std::uint64_t>(sign);
   for (const raft::node_id peer : stream.peers) {
     node_load& load = loads_[peer];
     std::int64_t& sum =
@@ -279,6 +311,7 @@ catalog_image meta_catalog::image() const {
     out.tombstones.push_back(tombstone);
   out.domain = domain_;
   out.consumers = consumers_.image();
+  if (*claims_ != claim_state{}) out.claims = claims_;
   for (const auto& [name, in] : restores_)
     for (const auto& [stream_name, stream] : in.streams)
       out.restores.push_back(stream);
@@ -296,7 +329,8 @@ std::string catalog_image::encode() const {
   out.since(reserved_restores.since, restores.size());
   for (const assignment_ptr& stream : restores)
     out.since(reserved_restores.since, *stream);
-  if (!consumers.empty()) out.since(kept_consumers.since, consumers);
+  if (!consumers.empty() || claims) out.since(kept_consumers.since, consumers);
+  if (claims) out.since(cold_storage.since, *claims);
   return out.take();
 }
 
@@ -317,6 +351,9 @@ result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
   if (in.level() >= kept_consumers.since && !in.is_done())
     for (const consumer_edit& list : read_catalog_list<consumer_edit>(in))
       out.consumers_.apply(list);
+  claim_state claims;
+  if (!in.is_done()) in.since(cold_storage.since, claims);
+  out.claims_ = std::make_shared<const claim_state>(std::move(claims));
   if (!in.is_done()) return error{errc::malformed, "the catalog is malformed"};
   if (auto ok = out.set_domain(state); !ok) return ok.error();
   for (const catalog_node& node : members)

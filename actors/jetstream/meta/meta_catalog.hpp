@@ -16,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/jetstream/cold/claim_state.hpp"
 #include "actors/jetstream/consumer/consumer_lists.hpp"
 #include "actors/jetstream/manager/stream_registry.hpp"
 #include "protocol/raft/ids.hpp"
@@ -73,6 +74,7 @@ struct stream_moves {
   peer_change change;
   /// The replica that the stream lacks does not go back to these nodes, until they have restarted.
   std::vector<raft::node_id> evacuated{};
+  bool has_cold = false; // as in `stream_meta`, which each new replica gets from here
 };
 
 /// As `assigned`: any node may have had the stream before, so a new replica starts in doubt.
@@ -139,8 +141,9 @@ struct restore_end {
   std::uint64_t id = 0;
   std::string account, name;
 };
-using catalog_command = std::variant<catalog_node, stream_assignment, stream_removal, removals_done,
-                                     domain_state, restore_begin, restore_end, consumer_edit>;
+using catalog_command =
+    std::variant<catalog_node, stream_assignment, stream_removal, removals_done, domain_state,
+                 restore_begin, restore_end, consumer_edit, claim_edit>;
 
 /// The replicas and reservations of one node.
 struct node_load {
@@ -171,6 +174,7 @@ struct catalog_image {
   domain_state domain;
   std::vector<assignment_ptr> restores;
   std::vector<consumer_edit> consumers;
+  std::shared_ptr<const claim_state> claims{};
 
   /// At the level of its domain.
   std::string encode() const;
@@ -197,6 +201,8 @@ public:
   const catalog_accounts& restores() const { return restores_; }
   assignment_ptr find_restore(std::string_view account, std::string_view stream) const;
   const consumer_lists& consumers() const { return consumers_; }
+  /// Each change makes another object.
+  const std::shared_ptr<const claim_state>& claims() const { return claims_; }
   node_load load_of(raft::node_id node) const;
   /// Of the account's tombstones, which pile up while a node is down.
   std::uint64_t weight_of_deleted(const std::string& account) const;
@@ -223,6 +229,9 @@ private:
   std::vector<raft::node_id> steady_peers(const stream_assignment& before,
                                           const stream_assignment& next) const;
   void remove(const stream_removal& which);
+  /// Also true of a stream that got its keys below their level.
+  bool has_cold(const stream_assignment& stream) const;
+  void edit_claims(const claim_edit& edit);
   result<void> set_domain(const domain_state& next);
   /// False: no node is left to confirm it.
   bool drop_gone_nodes(stream_tombstone& tombstone) const;
@@ -236,6 +245,7 @@ private:
   std::map<raft::node_id, catalog_node> nodes_;
   catalog_accounts accounts_, restores_;
   consumer_lists consumers_;
+  std::shared_ptr<const claim_state> claims_ = std::make_shared<const claim_state>();
   std::map<std::uint64_t, stream_tombstone> tombstones_;
   std::map<std::string, std::uint64_t> deleted_; // the number of tombstones, by account
   std::map<raft::node_id, node_load> loads_;

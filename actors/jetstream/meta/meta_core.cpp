@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "protocol/invariant.hpp"
 #include "protocol/jetstream/backup_requests.hpp"
 #include "protocol/jetstream/cluster_requests.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/level_rules.hpp"
 #include "protocol/raft/names.hpp"
 
@@ -340,6 +342,30 @@ call_reply meta_core::edit_consumers(raft::node_id from, const consumer_edit& ed
   return out;
 }
 
+call_reply meta_core::edit_claims(claim_edit edit) {
+  std::set<std::uint64_t> streams;
+  auto* const joined = std::get_if<claim_state>(&edit);
+  const auto* const prefix = std::get_if<left_prefix>(&edit);
+  if (joined != nullptr || prefix != nullptr)
+    for (const auto& [account, in] : catalog_.accounts())
+      for (const auto& [name, stream] : in.streams)
+        streams.insert(stream->id);
+  if (joined != nullptr)
+    std::erase_if(joined->left, [&](const auto& one) { return streams.contains(one.stream_id); });
+  call_reply out;
+  if (catalog_.domain().level < cold_storage.since)
+    out.response = "the cluster's protocol level is below 3";
+  else if (prefix != nullptr && streams.contains(prefix->stream_id))
+    out.response = "a stream has this prefix";
+  else if (prefix != nullptr && prefix->stage == prefix_stage::kept
+           && catalog_.tombstones().contains(prefix->stream_id))
+    out.response = "a server has yet to delete its replica of that stream; start or remove it";
+  else if (const auto ok = catalog_.claims()->check(edit); !ok) out.response = ok.error().context;
+  out.has_changed = out.response.empty();
+  if (out.has_changed) propose(edit);
+  return out;
+}
+
 /// A client repeats such a restore elsewhere. If the node goes on after all, the adoption checks
 /// name and subjects.
 void meta_core::end_restores_of_absent_nodes() {
@@ -368,8 +394,8 @@ call_reply meta_core::update(const change_call& call) {
   stream_assignment stream = *catalog_.find(call.account, call.stream);
   if (call.expected_version != raft::log_index{} && call.expected_version != stream.version)
     return refusal_of(call, lack_of_room(config.storage));
-  const std::int64_t growth =
-      std::max<std::int64_t>(config.max_bytes, 0) - std::max<std::int64_t>(old.max_bytes, 0);
+  const std::int64_t growth = std::max<std::int64_t>(reserved_bytes_of(config), 0)
+                              - std::max<std::int64_t>(reserved_bytes_of(old), 0);
   for (const raft::node_id peer : stream.peers) {
     if (!has_room(catalog_, view_.nodes, peer, config.storage, growth))
       return refusal_of(call, lack_of_room(config.storage));

@@ -40,6 +40,8 @@ public:
   void on_ended(const ended_restores& ended);
   /// The reply has a response if the edit is refused. An empty edit only compares the revision.
   call_reply edit_consumers(raft::node_id from, const consumer_edit& edit);
+  /// The reply has a response if the edit is refused.
+  call_reply edit_claims(claim_edit edit);
   /// False while a node that is up may have streams that the catalog lacks. An answer could then
   /// deny such a stream, or give its name to another one. One sick node must not stop the API, so
   /// each is awaited for 30 s in all, however often it restarts.

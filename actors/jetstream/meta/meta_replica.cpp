@@ -180,7 +180,7 @@ void meta_replica::consider_handover() {
   const bool is_full = context_.tools.log->health().is_full;
   if (is_full) pace_.on_full_turn();
   else pace_.on_turn(member_.committed(), member_.writable(), now);
-  raft::reluctance own = pace_.is_slow(now) ? slow_disk : none;
+  raft::reluctance own = pace_.is_slow(now) || context_.tools.lacks_cold_claim ? slow_disk : none;
   if (context_.tools.is_leaving()) own = leaving;
   if (is_full) own = full_disk;
   member_.set_reluctance(own);
@@ -280,6 +280,8 @@ call_reply meta_replica::decide(raft::node_id from, call_body call) {
     leader_->on_ended(*ended);
   } else if (const auto* edit = std::get_if<consumer_edit>(&call)) {
     out = leader_->edit_consumers(from, *edit);
+  } else if (auto* claim = std::get_if<claim_edit>(&call)) {
+    out = leader_->edit_claims(std::move(*claim));
   } else if (const auto* order = std::get_if<step_down_call>(&call)) {
     out.response = step_down(*order);
   } else if (const auto* report = std::get_if<peers_report>(&call)) {

@@ -48,6 +48,8 @@ public:
   const raft::group_member& member() const { return member_; }
   void on_log_result(raft::log_result& what) { member_.take(what); }
   const meta_catalog& catalog() const { return catalog_; }
+  /// Returns the term in which this node decides on changes, or 0.
+  std::uint64_t leading_term() const { return leads() ? value(leader_term_) : 0; }
   const domain_view& view() const { return view_; }
   /// The catalog has all entries up to here.
   raft::log_index applied() const;

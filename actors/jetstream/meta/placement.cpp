@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe::jetstream {
@@ -88,7 +89,7 @@ bool takes_replica(const meta_catalog& catalog, const placement_request& request
            && (has_node(request.too_small, one.node->id)
                || is_node_full(catalog, request, one.node->id)
                || !has_room(catalog, request.heard, one.node->id, config.storage,
-                            config.max_bytes)))
+                            reserved_bytes_of(config))))
     why.lacks_room = true;
   else if (is_new && config.num_replicas > 1 && request.max_ha_assets > 0
            && one.load.groups >= request.max_ha_assets)

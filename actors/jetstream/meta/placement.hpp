@@ -41,6 +41,8 @@ struct domain_view {
   std::function<std::uint64_t(std::uint64_t)> size_of = [](std::uint64_t) { return 0U; };
   level_number level = first_level; // of this node's store
   std::size_t request_size_factor = 1;
+  /// Returns what an account lacks on this node to use cold storage. May be empty.
+  std::function<std::string_view(const std::string& account)> cold_obstacle{};
 
   bool is_up(raft::node_id node) const {
     const auto at = std::ranges::find(nodes, node, &heard_node::id);

@@ -18,18 +18,23 @@ auto& used_bytes(Usage& usage, storage_type kind) {
 
 void add_other_nodes(observe::jetstream_account_snapshot& account, cluster_board& board) {
   jetstream_account_info& info = account.info;
-  for (const observe::stream_snapshot& stream : account.streams)
-    if (const stream_config& config = stream.info.config; config.num_replicas > 1)
-      used_bytes(info.usage, config.storage) +=
-          stream.info.state.bytes * static_cast<std::uint64_t>(config.num_replicas - 1);
   board.with_directory([&](const stream_directory& all) {
+    for (const observe::stream_snapshot& stream : account.streams) {
+      const stream_config& config = stream.info.config;
+      if (config.num_replicas <= 1) continue;
+      stream_figures own{.bytes = stream.info.state.bytes};
+      if (const auto listed = all.find({account.name, config.name}))
+        own.cold_bytes = all.figures_of(listed->id).cold_bytes;
+      used_bytes(info.usage, config.storage) +=
+          own.local_bytes() * static_cast<std::uint64_t>(config.num_replicas - 1);
+    }
     for (const observe::stream_status& status : account.statuses) {
       const auto stream = status.is_left_out ? all.find({account.name, status.name}) : nullptr;
       if (!stream) continue;
       const stream_figures figures = all.figures_of(stream->id);
       account.consumers_left_out += figures.consumers;
       used_bytes(info.usage, stream->storage) +=
-          figures.bytes * static_cast<std::uint64_t>(stream->replicas - 1);
+          figures.local_bytes() * static_cast<std::uint64_t>(stream->replicas - 1);
     }
   });
   for (const storage_type kind : {storage_type::file, storage_type::memory}) {
@@ -64,7 +69,7 @@ void add_offline_usage(jetstream_account_info& info, const catalog_account& acco
     const stream_config& config = *account.registry.find(name);
     usage_row row;
     row.replicas = config.num_replicas;
-    used_bytes(row, config.storage) = last.bytes * static_cast<std::uint64_t>(down);
+    used_bytes(row, config.storage) = last.local_bytes() * static_cast<std::uint64_t>(down);
     // Otherwise a leader counts them.
     if (2 * down >= std::ssize(stream->peers))
       row.consumers = static_cast<std::uint32_t>(last.consumers);

@@ -1,8 +1,11 @@
 #include "actors/jetstream/repair/patch_server.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
+#include "protocol/codec/field_codec.hpp"
+#include "storage/index/index_file.hpp"
 #include "storage/replica/id_effects.hpp"
 
 namespace troupe::jetstream {
@@ -32,9 +35,49 @@ bool may_answer_patch(const patch_source& from, const patch_request& asked) {
 
 } // namespace
 
+std::function<std::vector<cold_list>()> read_cold_lists(const storage::stream_store& store,
+                                                        const cold_request& asked) {
+  std::vector<std::pair<storage::cold_list_id, storage::index_file_ptr>> wanted;
+  for (const storage::cold_list_id& id : asked.lists | std::views::take(cold_request::max_lists)) {
+    const storage::segment* const in = store.cold_segment(id.row);
+    wanted.emplace_back(id, in != nullptr && in->file && in->salt == id.salt ? in->pages : nullptr);
+  }
+  return [wanted = std::move(wanted), files = store.files()] {
+    std::vector<cold_list> lists;
+    for (std::size_t size = 0; const auto& [id, pages] : wanted) {
+      auto bytes = pages ? pages->bytes(files) : std::string();
+      if (!bytes) break;
+      size += bytes->size();
+      lists.push_back({id, std::move(*bytes)});
+      if (size >= piece_sender::piece_bytes) break;
+    }
+    return lists;
+  };
+}
+
+void patch_server::send_cold_state(raft::node_id to, const cold_request& asked,
+                                   const patch_source& from, held_notes::nanos now) {
+  if (from.awaits_transfer || from.hole == storage::hole_kind::all
+      || from.store.recovery().lacks_cold_log)
+    return;
+  auto piece = pieces_.next(to, asked.piece, now);
+  if (!piece) {
+    raft::log_index reach = storage::cold_reach_of(from.store);
+    if (!from.has_flaws) reach = std::max(reach, from.applied);
+    if (reach < asked.after) return;
+    storage::cold_record state = from.store.cold_state();
+    state.progress.mark = reach;
+    piece = pieces_.begin(to, asked.piece.transfer, encode_fields(state), now);
+  }
+  answers_.hold(to, cold_note{asked.piece.transfer, from.term, std::move(*piece), {}}, from.applied,
+                now);
+}
+
 std::optional<stream_seq> patch_server::answer(const patch_source& from, held_notes::nanos now) {
   using enum storage::patch_content;
   std::optional<stream_seq> missing;
+  for (const auto& [peer, asked] : std::exchange(cold_requests_, {}))
+    send_cold_state(peer, asked, from, now);
   for (const auto& [peer, asked] : std::exchange(requests_, {})) {
     if (!may_answer_patch(from, asked)) continue;
     const bool has_ids = !asked.wants_messages && from.level >= copied_ids.since;

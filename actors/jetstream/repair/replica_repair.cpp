@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/jetstream/repair/patch_server.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/units.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -36,13 +37,22 @@ replica_repair::replica_repair(const replica_parts& stream, raft::group_member& 
 void replica_repair::examine(const storage::file_marks& marks, hole_kind noted) {
   const storage::stream_store& store = s_.core.store();
   const replica_checkpoint stored = promised_by(member_.last_checkpoint());
+  if (order_ && order_->cold_state)
+    log::info("{}: this replica has copied the list of its cold messages", label_of(s_.setup));
   order_.reset();
   hole_ = noted;
   flaws_ = storage::find_flaws(store, stored.digest.value_or(storage::format::store_digest{}));
   unknown_.clear();
   for (const storage::segment_flaw& flaw : flaws_)
     unknown_.insert(unknown_.end(), flaw.missing.begin(), flaw.missing.end());
-  if (noted == hole_kind::all) unknown_ = {{{}, UINT64_MAX}};
+  const bool lacks_cold_log = store.recovery().lacks_cold_log;
+  // An opening drops the records of `cold.log` that a short segment no longer states.
+  if (lacks_cold_log)
+    lacked_cold_ = std::max(storage::cold_reach_of(store), stored.marks.messages.index);
+  else if (storage::cold_reach_of(store) < stored.cold_mark) lacked_cold_ = stored.cold_mark;
+  else if (lacked_cold_ <= storage::cold_reach_of(store)) lacked_cold_.reset();
+  if (has_flaws()) paused_.reset();
+  if (noted == hole_kind::all || lacks_cold_log) unknown_ = {{{}, UINT64_MAX}};
   std::ranges::reverse(flaws_);
 
   const bool is_short = marks.messages.index < stored.marks.messages.index;
@@ -75,6 +85,14 @@ void replica_repair::begin(hole_kind kind) {
 }
 
 void replica_repair::on_difference(const std::string& text) {
+  // Damage may have brought back a message that the row of this entry lacks.
+  const storage::stream_store& store = s_.core.store();
+  if (const raft::log_index entry = member_.applied().index + 1;
+      hole_ == hole_kind::messages && !member_.needs_transfer()
+      && store.cold_log().record_number() > 0 && storage::cold_reach_of(store) < entry) {
+    lacked_cold_ = entry;
+    return begin(hole_);
+  }
   if (hole_ == hole_kind::all || !differences_.spend(now())) throw std::runtime_error(text);
   log::warn("{}: this replica differs from its group, and copies the stream anew: {}",
             label_of(s_.setup), text);
@@ -99,11 +117,14 @@ void replica_repair::on_dropped() {
   ++opening_;
   is_working_ = false;
   fetch_.reset();
+  cold_fetch_.reset();
+  if (!order_ || !order_->suspects.empty()) paused_.reset();
   end_sweep();
 }
 
 void replica_repair::end_sweep() {
   sweep_.reset();
+  swept_cold_ = {};
   removals_.clear();
 }
 
@@ -156,13 +177,83 @@ void replica_repair::ask(const std::optional<addressed_request>& request, nanos 
 void replica_repair::on_note(raft::node_id from, patch_note note) {
   // A patch of a later term may show entries that this replica's leader does not have.
   if (note.term > member_.term() || is_working_ || !removals_.empty()) return;
+  const auto cold = storage::format::find_cold_range(note.bytes);
+  if (fetch_ && cold && cold->end > s_.core.store().cold_end()) {
+    lacked_cold_ = std::max(cold->mark, storage::cold_reach_of(s_.core.store()) + 1);
+    return;
+  }
   if (sweep_ && sweep_->on_note(from, note)) {
+    if (cold) swept_cold_ = std::max(swept_cold_, cold->mark);
     removals_ = std::move(note.bytes);
     removals_done_ = 0;
   } else if (!fetch_ || !fetch_->on_note(from, note)) {
     return;
   }
   anticipated_ = std::max(anticipated_, note.log_end);
+}
+
+// The cold part.
+
+void replica_repair::on_note(raft::node_id from, cold_note note) {
+  if (cold_fetch_ && note.term <= member_.term()) cold_fetch_->on_note(from, std::move(note));
+}
+
+void replica_repair::send_lists(raft::node_id to, const cold_request& asked) {
+  const auto note =
+      std::make_shared<cold_note>(cold_note{asked.piece.transfer, member_.term(), {}, {}});
+  const auto read = [note, lists = read_cold_lists(s_.core.store(), asked), disk = s_.setup.files] {
+    note->lists = lists();
+  };
+  // The peer asks again if the lane is full.
+  (void)s_.turns.fill_cache(read, [this, to, note] {
+    member_.send_note(to, encode_note(std::move(*note), member_.level()));
+  });
+}
+
+std::shared_ptr<const storage::cold_record> replica_repair::fetch_cold(raft::log_index after) {
+  if (!cold_fetch_ || cold_fetch_->after() < after)
+    cold_fetch_ = std::make_unique<cold_fetch>(random_seed(), after);
+  cold_fetch& fetch = *cold_fetch_;
+  if (fetch.is_done()) {
+    fetch.state->number = s_.core.store().cold_log().record_number();
+    return fetch.state;
+  }
+  if (!fetch.needs_disk()) {
+    std::vector<raft::node_id> up = peers().up;
+    // A new replica may not know the voters yet.
+    if (const raft::node_id leader = member_.leader();
+        leader != raft::node_id{} && !member_.is_leader() && !std::ranges::contains(up, leader))
+      up.insert(up.begin(), leader);
+    if (const auto request = fetch.take_request(up, now()))
+      member_.send_note(request->first, encode_note(request->second, member_.level()));
+    s_.alarm.not_after(fetch.next_due());
+    return nullptr;
+  }
+  const auto missing = std::make_shared<std::vector<storage::cold_list_id>>();
+  const auto write = [missing, state = fetch.state,
+                      lists = fetch.lists](const storage::stream_files& files) -> result<void> {
+    for (const cold_list& one : lists)
+      if (auto done = replace_file(*files.system, files.list_path(one.id.salt), one.bytes); !done)
+        return done;
+    auto found = missing_cold_lists(files, *state);
+    if (!found) return found.error();
+    *missing = std::move(*found);
+    return {};
+  };
+  work_on_files(write, [this, missing](const result<void>& how) {
+    if (how) cold_fetch_->set_missing(std::move(*missing));
+  });
+  return nullptr;
+}
+
+void replica_repair::help_transfer(replica_follower& follower) {
+  const std::optional<raft::log_index> after = follower.awaited_cold();
+  if (!after) return cold_fetch_.reset();
+  auto state = fetch_cold(*after);
+  if (state) paused_ = follower.take_transfer();
+  if (!paused_) return;
+  order_.emplace().kind = hole_;
+  order_->cold_state = std::move(state);
 }
 
 // Mending.
@@ -198,6 +289,13 @@ void replica_repair::give_up() const {
 
 void replica_repair::mend() {
   if (is_working_ || order_) return;
+  if (lacked_cold_) {
+    auto state = fetch_cold(*lacked_cold_);
+    if (!state) return;
+    begin(hole_);
+    order_->cold_state = std::move(state);
+    return;
+  }
   const storage::segment_flaw& flaw = flaws_.back();
   if (!fetch_) fetch_ = std::make_unique<message_fetch>(random_seed(), flaw.missing);
   const std::size_t size = fetch_->fetched.size();
@@ -242,6 +340,8 @@ void replica_repair::write_flaw() {
 void replica_repair::advance(replica_follower& follower, storage::replica_files& files,
                              bool is_serving) {
   if (is_working_ || order_) return;
+  help_transfer(follower);
+  if (is_working_ || order_) return;
   if (!is_reported_) return scrub(follower, is_serving);
   if (follower.has_hole() && !member_.needs_transfer()
       && (hole_ == hole_kind::messages || member_.is_leader()))
@@ -266,7 +366,9 @@ void replica_repair::sweep(replica_follower& follower, storage::replica_files& f
   const patch_peers others = peers();
   const auto request = sweep_->take_request(others, now());
   if (!sweep_->is_done(others)) return ask(request, sweep_->next_due());
-  if (!follower.is_consistent() || member_.applied() == raft::log_position{}) return;
+  if (!follower.is_consistent() || member_.applied() == raft::log_position{}
+      || member_.applied().index < swept_cold_)
+    return;
   if (const auto missing = follower.end_hole(std::max(anticipated_, member_.last().index)))
     return await_read(*missing);
   if (hole_ != hole_kind::messages)

@@ -7,6 +7,9 @@
 //             files that differ, it takes a transfer instead
 //   closing   once files and checkpoint are durable, the file `hole` goes
 //
+// It also replaces the cold part by a peer's, between two openings: if `cold.log` is damaged, if
+// missing messages are cold at the peer, and for a transfer.
+//
 // Part of `stream_replica`.
 #pragma once
 
@@ -16,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/jetstream/repair/cold_fetch.hpp"
 #include "actors/jetstream/repair/patch_search.hpp"
 #include "actors/jetstream/repair/scrubber.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
@@ -42,7 +46,7 @@ public:
   const std::optional<storage::mending_order>& order() const { return order_; }
   storage::hole_kind hole() const { return hole_; }
   /// Nothing may be written: a new frame would make the missing messages removed ones.
-  bool has_flaws() const { return !flaws_.empty(); }
+  bool has_flaws() const { return !flaws_.empty() || lacked_cold_.has_value(); }
   const std::vector<storage::sequence_range>& unknown() const { return unknown_; }
   /// No client has met that damage, so a leader has the time to hand over.
   bool has_scrubbed_damage() const { return scrubbed_damage_.has_value(); }
@@ -52,6 +56,11 @@ public:
   bool verify(std::int64_t occasion);
 
   void on_note(raft::node_id from, patch_note note);
+  void on_note(raft::node_id from, cold_note note);
+  /// Reads some of the lists that a peer asks for, and sends them.
+  void send_lists(raft::node_id to, const cold_request& asked);
+  /// Returns the transfer that has waited for this opening.
+  std::optional<transfer_receiver> take_transfer() { return std::exchange(paused_, std::nullopt); }
   /// In each turn while it has flaws.
   void mend();
   /// In each turn otherwise.
@@ -59,6 +68,9 @@ public:
 
 private:
   void begin(storage::hole_kind kind);
+  /// Takes a step to get a cold part that reaches the entry. Returns it once it can be installed.
+  std::shared_ptr<const storage::cold_record> fetch_cold(raft::log_index after);
+  void help_transfer(replica_follower& follower);
   void write_flaw();
   [[noreturn]] void give_up() const;
   void end_sweep();
@@ -83,11 +95,13 @@ private:
 
   storage::hole_kind hole_ = storage::hole_kind::none;
   std::optional<storage::mending_order> order_;
-  std::uint64_t fetched_ = 0;     // messages, in this repair
-  raft::log_index anticipated_{}; // patches may show the entries up to here
-  nanos paused_until_{};          // after a failure of the disk
-  bool is_reported_ = false;      // as having a hole
-  std::uint64_t opening_ = 0;     // counts them
+  std::uint64_t fetched_ = 0;                  // messages, in this repair
+  raft::log_index anticipated_{};              // patches may show the entries up to here
+  nanos paused_until_{};                       // after a failure of the disk
+  bool is_reported_ = false;                   // as having a hole
+  std::uint64_t opening_ = 0;                  // counts them
+  std::optional<raft::log_index> lacked_cold_; // a flaw until the cold part reaches this entry
+  std::optional<transfer_receiver> paused_;
 
   // These hold for one opening.
   std::vector<storage::segment_flaw> flaws_; // the first is at the back
@@ -95,7 +109,10 @@ private:
   std::vector<std::uint64_t> mended_;
   std::optional<std::int64_t> verified_for_;
   std::unique_ptr<message_fetch> fetch_;
+  std::unique_ptr<cold_fetch> cold_fetch_;
   std::unique_ptr<removal_sweep> sweep_;
+  raft::log_index
+      swept_cold_{};     // the entries up to here check the messages that are cold at a peer
   std::string removals_; // of a patch, not applied yet
   std::uint64_t removals_done_ = 0;
   std::optional<std::pair<std::uint64_t, nanos>> scrubbed_damage_; // segment; time for a handover

@@ -1,4 +1,5 @@
-// Chooses the segments of a replica to check, one after the other, spread evenly over an interval.
+// Chooses the local segments of a replica to check, one after the other, spread evenly over an
+// interval.
 //
 // It begins anywhere, so that a server which is restarted often covers them all in time.
 //
@@ -8,7 +9,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -28,7 +31,7 @@ public:
   nanos next_due(const storage::stream_store& store) const {
     if (!is_checking_ && round_end_ != 0) return checked_at_;
     if (is_checking_ || interval_ <= nanos{}) return nanos::max();
-    nanos pause = interval_ / std::ssize(store.segments());
+    nanos pause = interval_ / std::ssize(local_segments(store));
     if (last_ == 0) pause = pause / 1024 * static_cast<int>(random_ >> 54);
     return checked_at_ + (hurried_ > 0 ? shortest_pause : std::max(pause, shortest_pause));
   }
@@ -40,15 +43,16 @@ public:
       checked_at_ += now - next_due(store) + shortest_pause;
       return nullptr;
     }
-    const auto& all = store.segments();
+    const auto all = local_segments(store);
     const auto behind = std::ranges::upper_bound(all, last_, {}, &storage::segment::number);
     const auto place = last_ == 0 ? random_ : static_cast<std::uint64_t>(behind - all.begin());
-    const auto& in = all[place % all.size()];
+    const auto& in = all[static_cast<std::ptrdiff_t>(place % all.size())];
     before_ = {last_, round_end_};
     last_ = in->number;
     if (last_ >= round_end_ || in == all.back()) round_end_ = 0;
     is_checking_ = true;
-    return std::make_shared<storage::segment_check>(store.files(), in);
+    return std::make_shared<storage::segment_check>(
+        store.files(), in, in == all.front() ? store.cold_log().durable_number() : 0);
   }
 
   /// Without a verdict the segment comes again, after a pause.
@@ -60,7 +64,7 @@ public:
   }
 
   /// Damage seldom comes alone: the next round takes no more pauses than it has to.
-  void hurry(const storage::stream_store& store) { hurried_ = store.segments().size(); }
+  void hurry(const storage::stream_store& store) { hurried_ = local_segments(store).size(); }
   /// Checks all present segments without a pause, also if it is switched off.
   void begin_round(const storage::stream_store& store) {
     last_ = UINT64_MAX; // the first one follows
@@ -71,6 +75,14 @@ public:
 
 private:
   static constexpr nanos shortest_pause = std::chrono::milliseconds{100};
+
+  using segment_range =
+      std::ranges::subrange<std::deque<std::shared_ptr<storage::segment>>::const_iterator>;
+  static segment_range local_segments(const storage::stream_store& store) {
+    const auto& all = store.segments();
+    return {std::ranges::partition_point(all, [](const auto& in) { return in->cold != nullptr; }),
+            all.end()};
+  }
 
   nanos interval_;
   std::uint64_t random_;

@@ -23,6 +23,7 @@ struct durable_state {
   bool has_erasure = false;
   bool ends_transfer = false;
   storage::format::store_digest digest{};
+  raft::log_index cold_mark{};
 };
 
 class held_units {

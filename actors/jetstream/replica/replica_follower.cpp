@@ -26,13 +26,14 @@ std::size_t checkpoint_after_bytes(const storage_meter& node) {
 
 } // namespace
 
-replica_follower::replica_follower(follower_parts parts, storage::hole_kind hole)
+replica_follower::replica_follower(follower_parts parts, storage::hole_kind hole,
+                                   std::optional<transfer_receiver> paused)
     : p_(std::move(parts)),
       listener_{[this](const storage::message_view& m) { p_.core.on_followed(m); },
                 [this](std::string_view id, stream_seq seq, std::int64_t time) {
                   p_.core.add_id(id, seq, time);
                 }},
-      checkpointed_(p_.member.applied()), hole_(hole) {
+      transfer_(std::move(paused)), checkpointed_(p_.member.applied()), hole_(hole) {
   if (hole_ >= storage::hole_kind::consumers) p_.files.pass_over_consumers();
   const replica_checkpoint stored = decode_checkpoint(p_.member.checkpoint_state());
   const storage::file_marks marks = p_.files.marks();
@@ -42,7 +43,8 @@ replica_follower::replica_follower(follower_parts parts, storage::hole_kind hole
   const raft::log_position newest = newest_mark(marks);
   if (newest.index > p_.member.last().index) {
     p_.member.stand_in(newest,
-                       encode_checkpoint({marks, newest.index, storage::digest_of(p_.core.store())},
+                       encode_checkpoint({marks, newest.index, storage::digest_of(p_.core.store()),
+                                          p_.files.cold_mark()},
                                          p_.member.level()));
   } else {
     p_.member.note_committed(newest);
@@ -221,7 +223,8 @@ result<storage::search_result> replica_follower::advance_transfer() {
   if (!transfer_->has_head()) return storage::search_result{};
   has_begun_transfer_ = true;
   const head_note& head = transfer_->head();
-  const raft::log_index own = std::max(compares_after_, newest_mark(p_.files.marks()).index);
+  const raft::log_index own =
+      std::max({compares_after_, newest_mark(p_.files.marks()).index, p_.files.cold_mark()});
   const bool is_behind =
       !has_hole()
       && (head.at.index == head.log_end || (is_first_transfer_ && head.at.index >= own));
@@ -239,6 +242,8 @@ result<void> replica_follower::apply_transfer() {
   if (!step)
     return error{step.error().code, "a transfer cannot be applied: " + step.error().context};
   p_.core.note_removals();
+  const bool awaits_cold = transfer_->awaited_cold().has_value();
+  if (!std::exchange(has_synced_for_cold_, awaits_cold) && awaits_cold) p_.commits.sync();
   if (step->what == outcome::found) {
     p_.commits.sync();
   } else if (step->what == outcome::more) {
@@ -251,6 +256,12 @@ result<void> replica_follower::apply_transfer() {
     p_.alarm.not_after(transfer_->next_due());
   }
   return {};
+}
+
+std::optional<transfer_receiver> replica_follower::take_transfer() {
+  if (p_.commits.next_due() == nanos::min()) p_.turns.next_turn();
+  else if (p_.commits.is_idle()) return std::exchange(transfer_, std::nullopt);
+  return std::nullopt;
 }
 
 std::optional<stream_seq> replica_follower::end_hole(raft::log_index anticipated) {
@@ -277,6 +288,7 @@ void replica_follower::hold(commit_unit unit) {
       state = {member.applied(), p_.files.marks(), std::exchange(has_erasure_, false), false};
   }
   if (state) state->digest = storage::digest_of(p_.core.store());
+  if (state) state->cold_mark = p_.files.cold_mark();
   // A transfer brings committed changes only.
   const bool waits = !member.is_receiving() && rules_in_force.holds_units;
   units_.add(std::move(unit), waits ? member.applied().index : raft::log_index{}, state);
@@ -295,13 +307,14 @@ bool replica_follower::on_written(const commit_unit& unit) {
         && (state->at != checkpointed_ || state->has_erasure || owes_checkpoint_))
       p_.member.checkpoint(
           state->at,
-          encode_checkpoint({state->marks, compares_after_, state->digest}, p_.member.level()),
+          encode_checkpoint({state->marks, compares_after_, state->digest, state->cold_mark},
+                            p_.member.level()),
           state->has_erasure);
     if (std::exchange(owes_checkpoint_, false)) p_.member.promise_checkpoint();
   } else if (transfer_ && transfer_->is_installed()) {
     compares_after_ = transfer_->log_end();
-    const std::string stored =
-        encode_checkpoint({state->marks, compares_after_, state->digest}, p_.member.level());
+    const std::string stored = encode_checkpoint(
+        {state->marks, compares_after_, state->digest, state->cold_mark}, p_.member.level());
     if (p_.member.install(state->at, transfer_->head().members, stored)) {
       hole_ = storage::hole_kind::none;
       owes_checkpoint_ = false;

@@ -36,8 +36,9 @@ struct follower_parts {
 class replica_follower {
 public:
   /// With a hole, which no segment shows any more, it neither compares digests nor writes
-  /// checkpoints.
-  replica_follower(follower_parts parts, storage::hole_kind hole);
+  /// checkpoints. `paused` is the result of take_transfer() before the files were opened again.
+  replica_follower(follower_parts parts, storage::hole_kind hole,
+                   std::optional<transfer_receiver> paused);
 
   /// A bounded part of the entries or of the transfer. `io_failed`: the files differ from the
   /// leader's. After any error they must not be written. The messages of the entries behind
@@ -80,6 +81,12 @@ public:
     return hole_ == storage::hole_kind::all && p_.member.is_receiving() && transfer_
            && transfer_->has_head();
   }
+  /// Returns the entry that the cold part has to reach before a transfer goes on.
+  std::optional<raft::log_index> awaited_cold() const {
+    return transfer_ && has_synced_for_cold_ ? transfer_->awaited_cold() : std::nullopt;
+  }
+  /// Returns that transfer once the files have all that it has staged, so that they can be closed.
+  std::optional<transfer_receiver> take_transfer();
   /// While it `is_consistent`. The repair may have anticipated the entries up to that one.
   /// Returns the store's miss.
   [[nodiscard]] std::optional<stream_seq> end_hole(raft::log_index anticipated);
@@ -117,7 +124,7 @@ private:
   std::size_t unsynced_bytes_ = 0;
   storage::hole_kind hole_;
   bool has_erasure_ = false, owes_checkpoint_ = false, has_copied_ = false;
-  bool is_blocked_ = false, is_urgent_ = false;
+  bool is_blocked_ = false, is_urgent_ = false, has_synced_for_cold_ = false;
   std::shared_ptr<bool> is_reading_ = std::make_shared<bool>(false); // for an entry or a transfer
   std::shared_ptr<bool> is_reading_to_tidy_ = std::make_shared<bool>(false);
 };

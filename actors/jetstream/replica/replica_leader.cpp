@@ -33,7 +33,7 @@ void hand_in_pulls(waiting_pulls& pulls, raft::group_member& member) {
 
 replica_leader::replica_leader(const replica_parts& stream, const leader_parts& group)
     : s_(stream), g_(group), term_(g_.member.term()),
-      log_(g_.commits, s_.core.store().totals().last),
+      log_(g_.commits, s_.core.store().totals().last, [this] { return end_entry(); }),
       repeat_group_(repeat_group(value(s_.setup.group->id),
                                  static_cast<std::uint64_t>(s_.turns.home().now().count()))),
       repeats_(s_.bus, [this](const routing::message& m) { take_repeats(m); }, repeat_group_) {
@@ -185,6 +185,14 @@ void replica_leader::work() {
   s_.bus.flush_notices();
   seal();
   s_.alarm.not_after(log_.next_due());
+}
+
+bool replica_leader::end_entry() {
+  if (!s_.core.store().suspects().empty()) return false;
+  if (!g_.files.has_message_changes()) return true;
+  s_.service.seal_receipts(); // an entry has the records of its messages' senders
+  seal();
+  return true;
 }
 
 void replica_leader::seal() {

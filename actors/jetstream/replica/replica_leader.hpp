@@ -85,6 +85,8 @@ private:
   /// Stages the stream's configuration if the catalog has a newer one than the log.
   void update_config();
   void postpone_update();
+  /// Proposes the store's changes within a turn. Returns false if they must not be committed.
+  bool end_entry();
   void seal();
   void count_traffic(std::size_t messages, std::size_t entry_bytes);
   void tell_pulls();

@@ -47,6 +47,9 @@ void fields(auto& io, patch_request& x) {
 void fields(auto& io, patch_note& x) {
   io(x.search, x.from, x.next, x.term, x.log_end, x.is_lacking, x.is_whole, x.bytes);
 }
+void fields(auto& io, cold_request& x) { io(x.piece, x.after, x.lists); }
+void fields(auto& io, cold_list& x) { io(x.id, x.bytes); }
+void fields(auto& io, cold_note& x) { io(x.search, x.term, x.piece, x.lists); }
 void fields(auto& io, relayed_message& x) {
   io(x.subject, x.reply, x.payload, x.header_bytes, x.is_for_consumer);
   io.since(held_publishes.since, x.stamp);
@@ -93,6 +96,9 @@ std::string encode_checkpoint(const replica_checkpoint& state, level_number leve
   auto out = field_writer::marked(level);
   out(state);
   if (state.digest) out(*state.digest);
+  if (state.digest
+      && (state.digest->cold_end != stream_seq{} || state.cold_mark != raft::log_index{}))
+    out(state.digest->cold_end, state.digest->row_sum, state.cold_mark);
   return out.take();
 }
 
@@ -101,6 +107,8 @@ replica_checkpoint decode_checkpoint(std::string_view bytes) {
   auto in = field_reader::marked(bytes);
   in(state);
   if (!in.is_done()) in(state.digest.emplace());
+  if (in.is_ok() && !in.is_done())
+    in(state.digest->cold_end, state.digest->row_sum, state.cold_mark);
   return in.is_done() ? state : replica_checkpoint{};
 }
 

@@ -18,6 +18,7 @@
 #include "protocol/peer/publish_group.hpp"
 #include "protocol/raft/ids.hpp"
 #include "protocol/release.hpp"
+#include "storage/cold/cold_state.hpp"
 #include "storage/log/log_records.hpp"
 #include "storage/replica/mending.hpp"
 #include "storage/replica/patch.hpp"
@@ -110,6 +111,25 @@ struct patch_note {
   std::string bytes;
 };
 
+// A replica asks any voter for its cold part: `cold_fetch`. From level 3 on.
+struct cold_request {
+  static constexpr std::size_t max_lists = 1024;
+
+  head_request piece;                       // of the state; `transfer` is the asker's choice
+  raft::log_index after{};                  // the state has to reach this entry
+  std::vector<storage::cold_list_id> lists; // if there are any, it has a state and wants these
+};
+struct cold_list {
+  storage::cold_list_id id;
+  std::string bytes; // empty: the peer has no such row
+};
+struct cold_note {
+  std::uint64_t search = 0;
+  raft::term_number term{};
+  note_piece piece;
+  std::vector<cold_list> lists; // the first ones of the request
+};
+
 // A leader that hands over passes on what it has taken since: `relay_core`.
 struct relayed_message {
   std::string subject, reply, payload;
@@ -146,9 +166,10 @@ struct commit_note {
   raft::log_index upper{}; // no client has seen a later entry
 };
 
-using replica_note = std::variant<pulls_note, head_request, head_note, slice_request, slice_note,
-                                  ids_request, ids_note, patch_request, patch_note, relay_note,
-                                  commit_request, commit_note, note_piece, step_down_note>;
+using replica_note =
+    std::variant<pulls_note, head_request, head_note, slice_request, slice_note, ids_request,
+                 ids_note, patch_request, patch_note, relay_note, commit_request, commit_note,
+                 note_piece, step_down_note, cold_request, cold_note>;
 
 std::string encode_note(const replica_note& note, level_number level);
 std::optional<replica_note> decode_note(std::string_view bytes);
@@ -159,6 +180,7 @@ struct replica_checkpoint {
   raft::log_index compares_after{};
   /// Of the segments with their mark. Earlier checkpoints of format 2 have none.
   std::optional<storage::format::store_digest> digest{};
+  raft::log_index cold_mark{}; // the last entry that has changed the cold part; with `digest`
 
   stream_seq last() const { return digest ? digest->last : stream_seq{}; }
 };

@@ -77,15 +77,16 @@ void replica_room::begin_turn(bool is_log_full, bool has_failed) {
 
 void replica_room::follow(bool has_failed) {
   const bool has_leader = member_.leader() != raft::node_id{};
-  room_core::follower_view view{.own_bytes = own_bytes(),
+  const auto cold_bytes = static_cast<std::int64_t>(s_.core.store().cold_totals().bytes);
+  room_core::follower_view view{.own_bytes = own_bytes() - cold_bytes,
                                 .last = member_.last().index,
                                 .declines = has_leader && member_.declines_entry(),
                                 .has_failed = has_leader && has_failed,
                                 .copies = member_.needs_transfer()};
   if (view.declines || is_at_limit() || is_disk_full()) {
     const stream_figures figures = reported();
-    view.leader_bytes =
-        static_cast<std::int64_t>(std::min<std::uint64_t>(figures.bytes, node_budget::endless));
+    view.leader_bytes = static_cast<std::int64_t>(
+        std::min<std::uint64_t>(figures.local_bytes(), node_budget::endless));
     view.has_report = figures.is_served;
     view.has_lagging_voter = member_.has_log() && member_.has_lagging_voter();
     view.others_suffice = others_suffice();

@@ -29,6 +29,12 @@ void replicated_log::touch_log(nanos now) {
   files_.touch_readers(now);
 }
 
+void replicated_log::stage_alone(const std::function<void()>& change) {
+  if (!end_entry_()) return;
+  change();
+  end_entry_();
+}
+
 bool replicated_log::takes_deliveries() const {
   return !is_paused_ && held_bytes_ + open_.messages.bytes() < most_held_bytes;
 }

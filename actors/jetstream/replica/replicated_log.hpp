@@ -10,7 +10,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
+#include <utility>
 
 #include "actors/jetstream/commit/commit_log.hpp"
 #include "actors/jetstream/commit/held_messages.hpp"
@@ -26,8 +28,10 @@ struct turn_output {
 
 class replicated_log final : public commit_log {
 public:
-  /// `files` writes the stream's files. All messages up to `last` are committed.
-  replicated_log(commit_log& files, stream_seq last) : files_(files), committed_(last) {}
+  /// `files` writes the stream's files. All messages up to `last` are committed. `end_entry`
+  /// proposes the staged changes of the store, and returns false if they must not be committed.
+  replicated_log(commit_log& files, stream_seq last, std::function<bool()> end_entry = {})
+      : files_(files), end_entry_(std::move(end_entry)), committed_(last) {}
 
   held_answers& after_messages() override { return open_.answers; }
   held_answers& after_consumers() override { return open_.answers; }
@@ -35,6 +39,7 @@ public:
   void touch_log(nanos now) override;
   void touch_readers(nanos now) override { files_.touch_readers(now); }
   void tie_log() override { entry_at_ = nanos::min(); }
+  void stage_alone(const std::function<void()>& change) override;
   stream_seq committed() const override { return committed_; }
   bool holds_output() const override { return true; }
   bool takes_deliveries() const override;
@@ -74,6 +79,7 @@ private:
   };
 
   commit_log& files_;
+  std::function<bool()> end_entry_;
   stream_seq committed_;
   turn_output open_;
   std::deque<waiting_turn> turns_;

@@ -33,7 +33,7 @@ public:
   using nanos = std::chrono::nanoseconds;
 
   struct follower_view {
-    std::int64_t own_bytes = 0, leader_bytes = 0; // of the stream; the leader's as last reported
+    std::int64_t own_bytes = 0, leader_bytes = 0; // local ones; the leader's as last reported
     raft::log_index last{};                       // of this replica's log
     bool declines = false;                        // an entry
     bool has_failed = false;                      // its files have found no space
@@ -49,7 +49,8 @@ public:
 
   // Following.
 
-  /// `unapplied`: the bytes of earlier entries that the budget does not count yet.
+  /// `unapplied`: the bytes of earlier entries that the budget does not count yet. `own_bytes`
+  /// includes cold messages, as the entry's digest does.
   bool admits(const node_budget& budget, std::int64_t own_bytes, std::int64_t unapplied,
               std::string_view entry) const;
   /// True: begin a transfer, since the leader's stream has become small enough.

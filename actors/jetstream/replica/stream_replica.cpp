@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/jetstream/replica/group_info.hpp"
+#include "actors/jetstream/replica/member_setup.hpp"
 #include "actors/jetstream/replica/replica_rules.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/raft/raft_network.hpp"
@@ -18,25 +19,6 @@ namespace {
 /// A leader whose output waits so long drops it. Publishers then find no responders instead of
 /// silence, and a follower without which there is no quorum gets its transfer.
 constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
-
-raft::member_setup member_setup_of(stream_setup& stream, raft::raft_port& port) {
-  group_setup& group = *stream.group;
-  raft::member_setup out;
-  out.group = group.id;
-  out.lane = raft::lane_of(stream.account->name(), stream.config.name);
-  out.label = label_of(stream);
-  out.owner = owner_of(stream);
-  out.port = &port;
-  if (stream.store.kind == storage::medium::disk) out.log = stream.tools->cluster->log.get();
-  else out.vote_log = stream.tools->cluster->log.get();
-  out.stored = std::move(group.stored);
-  out.lineage = stream.tools->cluster->lineage.get();
-  out.first_members.voters = group.peers;
-  std::ranges::sort(out.first_members.voters);
-  out.is_sound = group.is_sound;
-  out.preferred_leader = group.peers.at(0);
-  return out;
-}
 
 /// The leader; for the leader a follower, if one is in touch.
 raft::node_id source_of_ids(const raft::group_member& member) {
@@ -62,6 +44,7 @@ stream_replica::stream_replica(const replica_parts& parts)
   // The founder of a group has inherited all ids, and its peers have no others.
   if (!s_.setup.group->is_sound) begin_recall();
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
+  s_.setup.facts.voters = [this] { return member_.members().voters; };
   s_.bus.watch_pulls([this](const pull_event& event) { pulls_.on_pull(event, now()); });
 }
 
@@ -69,6 +52,7 @@ stream_replica::~stream_replica() {
   leader_.reset();
   gets_.withdraw();
   s_.setup.facts.step_down = nullptr;
+  s_.setup.facts.voters = nullptr;
   s_.bus.watch_pulls(nullptr);
 }
 
@@ -92,7 +76,7 @@ void stream_replica::use_files(const role_files& files) {
   follower_.emplace(follower_parts{label_of(s_.setup), member_, s_.core, *files_, *commits_,
                                    s_.turns, s_.alarm, *s_.setup.tools->disk_space,
                                    s_.setup.tools->most_waiting_bytes},
-                    repair_.hole());
+                    repair_.hole(), repair_.take_transfer());
 }
 
 void stream_replica::on_failure(bool lacks_space) {
@@ -250,7 +234,8 @@ void stream_replica::announce_commit() {
 
 /// The files wait for a sync of the log, and their backlog must not hold or refuse a publisher.
 void stream_replica::choose_syncs() {
-  if (s_.core.take_sync_demand()) synced_through_ = member_.last().index;
+  const bool has_cold_change = files_ && files_->take_cold_change();
+  if (s_.core.take_sync_demand() || has_cold_change) synced_through_ = member_.last().index;
   if (!leader_ || !is_lazy_stream(s_.core.config())) return member_.want_lazy(false);
   // Each change of mind costs all replicas a sync.
   if (member_.committed() < synced_through_ || !s_.service.has_room()
@@ -318,6 +303,11 @@ void stream_replica::on_note(raft::node_id from, replica_note note) {
     patches_.on_request(from, *wanted);
   } else if (auto* patch = std::get_if<patch_note>(&note)) {
     repair_.on_note(from, std::move(*patch));
+  } else if (const auto* cold = std::get_if<cold_request>(&note)) {
+    if (cold->lists.empty()) patches_.on_request(from, *cold);
+    else if (files_) repair_.send_lists(from, *cold);
+  } else if (auto* part = std::get_if<cold_note>(&note)) {
+    repair_.on_note(from, std::move(*part));
   } else if (follower_) {
     on_note_for_files(from, std::move(note));
   }
@@ -384,6 +374,7 @@ void stream_replica::answer_transfers() {
 }
 
 void stream_replica::answer_patches() {
+  patches_.expire(now());
   if (!patches_.has_requests() || is_reading_ || files_->has_message_changes()) return;
   read_for_peer(patches_.answer(
       {.store = s_.core.store(),
@@ -489,6 +480,7 @@ raft::reluctance stream_replica::reluctance() const {
   if (failure_ != none) return failure_;
   if (room_.is_disk_full() || room_.is_at_limit()) return full_disk;
   if (is_finishing_ || tools_.is_leaving()) return leaving;
+  if (tools_.lacks_cold_claim && is_tiered_stream(s_.setup.config)) return slow_disk;
   const bool has_slow_disk = pace_.is_slow(now()) || port_.stands_aside();
   return has_slow_disk || is_cut_off() || is_unfit_for_update() ? slow_disk : none;
 }
@@ -521,7 +513,10 @@ void stream_replica::consider_handover() {
                        now()))
     log::info("{}: this replica hands the lead to {}, since {}", label_of(s_.setup),
               tools_.name_of(*handover_.successor()),
-              reason_for(own, is_cut_off(), is_unfit_for_update()));
+              own == raft::reluctance::slow_disk && tools_.lacks_cold_claim
+                      && is_tiered_stream(s_.setup.config)
+                  ? "its server may not write to the cold store"
+                  : reason_for(own, is_cut_off(), is_unfit_for_update()));
   if (leader_ && (handover_.successor() || is_finishing_ || leader_->must_reopen())) begin_drain();
   else if (handover_.successor()) hand_over(*handover_.end());
 }

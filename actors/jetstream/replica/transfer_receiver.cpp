@@ -52,6 +52,8 @@ void transfer_receiver::on_note(replica_note note) {
     if (head->transfer != id_ || head_) return;
     head_ = std::move(*head);
     log_end_ = head_->log_end;
+    cold_ = storage::format::find_cold_range(head_->snapshot);
+    awaits_cold_ = cold_.has_value();
     next_ = stream_seq{1}; // it may lack the ids of the messages before its first
     ask_at_ = next_ > head_->last ? nanos::max() : nanos::min();
   } else if (auto* slice = std::get_if<slice_note>(&note); slice != nullptr) {
@@ -82,14 +84,25 @@ result<storage::slice_comparison> transfer_receiver::compare(const storage::stre
 result<storage::search_result> transfer_receiver::advance(storage::replica_files& files,
                                                           const storage::apply_listener& listener) {
   using outcome = storage::search_result::outcome;
+  awaits_cold_ = awaits_cold_ && files.lacks(*cold_);
+  if (awaits_cold_) return storage::search_result{};
   if (slice_) {
+    const auto range = storage::format::find_cold_range(slice_->bytes);
+    if (range && (!cold_ || cold_->mark < range->mark)) cold_ = range;
     auto step = files.apply_slice(slice_->bytes, progress_, listener);
+    if (step && step->what == outcome::found) {
+      awaits_cold_ = range && files.lacks(*range);
+      if (awaits_cold_) return storage::search_result{};
+      return error{errc::io_failed, "this replica lacks cold messages of the leader"};
+    }
     if (!step || step->what != outcome::none) return step;
     next_ = slice_->next;
     slice_.reset();
     if (next_ <= head_->last) ask_at_ = nanos::min();
   }
   if (!head_ || next_ <= head_->last || is_installed_) return storage::search_result{};
+  awaits_cold_ = cold_ && files.lacks(*cold_);
+  if (awaits_cold_) return storage::search_result{};
   const auto missing = files.install(head_->at, head_->snapshot);
   if (!missing) return missing.error();
   if (*missing) return storage::search_result{outcome::needs_read, **missing};

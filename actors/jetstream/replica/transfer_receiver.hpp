@@ -2,6 +2,9 @@
 // stages them in its files. After a change of the leader a new one goes on from what the files
 // have.
 //
+// The cold part comes before the first slice. It comes again whenever the leader's boundary passes
+// messages that are yet to be copied.
+//
 // Pure; times are those of the steady clock.
 #pragma once
 
@@ -37,6 +40,10 @@ public:
   /// the head.
   result<storage::search_result> advance(storage::replica_files& files,
                                          const storage::apply_listener& listener);
+  /// Returns the entry that the files' cold part has to reach before `advance` goes on.
+  std::optional<raft::log_index> awaited_cold() const {
+    return awaits_cold_ ? std::optional{cold_->mark} : std::nullopt;
+  }
   bool is_installed() const { return is_installed_; }
   bool has_head() const { return head_.has_value(); }
   /// Once it has come.
@@ -58,6 +65,8 @@ private:
   nanos ask_at_ = nanos::min();      // the minimum: a new request is due
   nanos first_asked_{}, patience_{}; // of the request under way
   std::uint32_t mebibytes_ = 1;
+  std::optional<storage::format::cold_range> cold_; // the newest that the notes rely on
+  bool awaits_cold_ = false;
   bool was_slice_large_ = false, is_installed_ = false;
 };
 

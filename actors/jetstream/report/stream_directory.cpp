@@ -24,8 +24,9 @@ void stream_directory::put(listed_stream stream) {
   if (const auto known = unlisted_.extract(stream.id)) made = known.mapped();
   by_id_[stream.id] = &made;
   if (!stream.origin.empty()) mirrors_.insert({stream.account, stream.origin, stream.name});
-  replace_bytes(stream, 0, made.figures.bytes);
+  replace_bytes(stream, 0, made.figures.local_bytes());
   made.stream = std::make_shared<const listed_stream>(std::move(stream));
+  count_objects(made, true);
 }
 
 void stream_directory::erase(const name& stream) {
@@ -35,7 +36,8 @@ void stream_directory::erase(const name& stream) {
   const entry& old = gone.mapped();
   by_id_.erase(old.stream->id);
   mirrors_.erase({stream.first, old.stream->origin, stream.second});
-  replace_bytes(*old.stream, old.figures.bytes, 0);
+  replace_bytes(*old.stream, old.figures.local_bytes(), 0);
+  count_objects(old, false);
   if (old.sender != raft::node_id{}) keep_unlisted({nullptr, old.figures, old.sender}); // for `put`
 }
 
@@ -51,9 +53,21 @@ void stream_directory::on_figures(raft::node_id from, const stream_figures& figu
   entry& known = *at->second;
   // The successor's figures may come first.
   if (!figures.is_served && known.sender != from && known.sender != raft::node_id{}) return;
-  replace_bytes(*known.stream, known.figures.bytes, figures.bytes);
+  replace_bytes(*known.stream, known.figures.local_bytes(), figures.local_bytes());
+  count_objects(known, false);
   known.figures = figures;
   known.sender = from;
+  count_objects(known, true);
+}
+
+/// The node counts the streams that it leads by itself, without the delay of figures.
+void stream_directory::count_objects(const entry& what, bool adds) {
+  constexpr std::uint64_t most = std::uint64_t{1} << 55; // a peer's figures overflow no sum
+  const std::uint64_t bytes = std::min(what.figures.cold_bytes, most);
+  if (bytes == 0 || (what.sender == self_ && what.figures.is_served)) return;
+  std::uint64_t& sum = objects_[what.stream->account];
+  sum = adds ? sum + bytes : sum - bytes;
+  if (sum == 0) objects_.erase(what.stream->account);
 }
 
 void stream_directory::replace_bytes(const listed_stream& stream, std::uint64_t before,

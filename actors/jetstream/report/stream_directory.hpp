@@ -74,6 +74,8 @@ public:
   const bytes_by_tier& elsewhere(const std::string& account, storage_type kind) const;
   /// Returns the bytes of all streams with a replica on `node`, as their leaders report them.
   std::uint64_t bytes_on(raft::node_id node, storage_type kind) const;
+  /// Returns the bytes of the cold messages that other nodes have reported, by account.
+  const std::map<std::string, std::uint64_t>& objects_elsewhere() const { return objects_; }
   /// The stream and its mirrors, those in the cluster `nearest` first, then those in its own.
   /// Empty if it has no mirror.
   std::vector<stream_alternate> alternates(const std::string& account, const std::string& stream,
@@ -82,6 +84,7 @@ public:
 
 private:
   void replace_bytes(const listed_stream& stream, std::uint64_t before, std::uint64_t now);
+  void count_objects(const entry& what, bool adds);
   void keep_unlisted(const entry& what);
 
   raft::node_id self_;
@@ -92,6 +95,7 @@ private:
   std::set<std::array<std::string, 3>> mirrors_; // account, origin, mirror
   std::map<std::pair<std::string, storage_type>, bytes_by_tier> elsewhere_;
   std::map<std::pair<raft::node_id, storage_type>, std::uint64_t> by_node_;
+  std::map<std::string, std::uint64_t> objects_;
 };
 
 } // namespace troupe::jetstream

@@ -21,8 +21,10 @@ void stream_tally::update(const consumer_set* consumers) {
   stream_figures now = posted_;
   now.is_served = false;
   if (consumers != nullptr) {
-    const auto totals = consumers->stream().store().totals();
-    now = {setup_.place.id, true, totals.messages, totals.bytes, consumers->public_count()};
+    const storage::stream_store& store = consumers->stream().store();
+    const auto totals = store.totals();
+    now = {setup_.place.id,          true, totals.messages, totals.bytes, consumers->public_count(),
+           store.cold_totals().bytes};
   }
   if (std::exchange(posted_, now) == now) return;
   if (!slot_) slot_ = std::make_shared<figure_slot>();

@@ -42,7 +42,8 @@ bool changes_consumer(api_call call) {
 } // namespace
 
 stream_request* request_server::add(lane& to, std::size_t bytes) {
-  if (gets_.requests.size() + calls_.requests.size() + parked_.size() >= most_stream_requests
+  if (gets_.requests.size() + calls_.requests.size() + parked_.size() + cold_waits_.size()
+          >= most_stream_requests
       || waiting_bytes_ > most_request_bytes)
     return nullptr;
   stream_request& added = to.requests.emplace_back();
@@ -60,10 +61,62 @@ bool request_server::take_api_request(const api_request_ptr& request) {
   added->headers = request->headers;
   added->body = request->body;
   added->key.clear();
-  origins_.push_back(request);
-  if (added->call == api_call::stream_redrive) ++redrives_;
-  if (is_removal(added->call)) removals_.push_back(added->number);
+  note_call(*added, request);
   return true;
+}
+
+void request_server::note_call(const stream_request& added, const api_request_ptr& origin) {
+  origins_.push_back(origin);
+  if (added.call == api_call::stream_redrive) ++redrives_;
+  if (is_removal(added.call)) removals_.push_back(added.number);
+}
+
+void request_server::set_aside(lane& from, stream_seq missing) {
+  constexpr std::chrono::seconds cold_timeout{4}; // before that of a client
+  stream_request& first = from.requests.front();
+  const std::uint64_t number = first.number;
+  cold_wait& wait = cold_waits_[number];
+  wait.request = std::exchange(
+      first,
+      {.call = first.call, .number = number, .reply = {}, .headers = {}, .body = {}, .key = {}});
+  wait.missing = missing;
+  wait.deadline = turns_.home().now() + cold_timeout;
+  if (&from == &calls_) {
+    wait.origin = origins_.front();
+    wait.progress = std::move(progress_);
+  }
+  cold_alarm_.not_after(wait.deadline);
+  // Half of the places stay for requests of local messages.
+  if (cold_waits_.size() > most_stream_requests / 2
+      || !turns_.read_cold(*store_, missing, wait.ticket,
+                           [this, number](bool has_worked) { end_wait(number, has_worked); }))
+    end_wait(number, false);
+}
+
+void request_server::end_wait(std::uint64_t number, bool has_worked) {
+  auto ended = cold_waits_.extract(number);
+  if (!ended) return;
+  cold_wait& wait = ended.mapped();
+  stream_request& back = (wait.origin ? calls_ : gets_).requests.emplace_back();
+  back = std::move(wait.request);
+  back.number = ++arrived_;
+  back.reads = wait.progress.reads = {};
+  if (!has_worked) back.unreadable = wait.missing;
+  if (wait.origin) note_call(back, wait.origin);
+  if (is_consumer_call(back.call)) returning_.emplace(back.number, std::move(wait.progress));
+  turns_.soon();
+}
+
+void request_server::end_late_waits() {
+  for (; !cold_waits_.empty(); end_wait(cold_waits_.begin()->first, false))
+    if (const nanos due = cold_waits_.begin()->second.deadline; turns_.home().now() < due)
+      return cold_alarm_.not_after(due);
+}
+
+void request_server::end_all_waits() {
+  while (!cold_waits_.empty())
+    end_wait(cold_waits_.begin()->first, true); // the next attempt meets its miss again
+  cold_alarm_.cancel();
 }
 
 void request_server::take_direct_get(const routing::message& m) {
@@ -87,6 +140,7 @@ void request_server::pop(lane& from) {
   waiting_bytes_ -= request.headers.size() + request.body.size();
   end_removal(request);
   if (request.call == api_call::stream_redrive) --redrives_;
+  if (!returning_.empty()) returning_.erase(request.number);
   from.requests.pop_front();
   from.missing.reset();
   if (&from == &gets_) return;
@@ -135,6 +189,7 @@ request_step request_server::serve_gets(stream_core& core, commit_log& files, st
 }
 
 void request_server::pass_gets_on() {
+  end_all_waits();
   const stream_config& config = setup_.config;
   const std::string to =
       "$JS.API.DIRECT.GET."
@@ -169,6 +224,10 @@ bool request_server::serve_lane(lane& from, const stream_core& core, std::uint64
     const std::uint64_t before = store_->steps();
     const request_step step = serve_one();
     if (std::exchange(is_spoiled_, false)) return false;
+    if (step.what == request_step::outcome::needs_read && store_->needs_cold_store(step.sequence)) {
+      set_aside(from, step.sequence);
+      continue;
+    }
     if (step.what == request_step::outcome::needs_read) from.missing = step.sequence;
     if (step.what != request_step::outcome::done) return false;
     left_ -= static_cast<std::int64_t>(store_->steps() - before) / steps_per_weight;
@@ -191,6 +250,11 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
   setup_.facts.consumers = static_cast<std::int64_t>(consumers.public_count());
   if (is_step_down(request.call)) {
     answer({}, step_down(request, consumers), {});
+    return {};
+  }
+  if (request.unreadable != stream_seq{} && serving_ == &calls_) {
+    refuse_call(
+        make_api_error(api_errc::stream_general_error, cold_unreadable_text(request.unreadable)));
     return {};
   }
   if (request.call == api_call::stream_redrive) return answer_redrive(core, consumers, now);
@@ -217,11 +281,13 @@ request_step request_server::serve_first(stream_core& core, consumer_set& consum
     refuse_call(make_api_error(api_errc::insufficient_resources));
     return {};
   }
+  if (auto earlier = returning_.extract(request.number)) progress_ = std::move(earlier.mapped());
   const consumer_answer said =
       serve_consumer_call({parse_api_subject(origins_.front()->subject), request.headers,
                            request.body, setup_.facts, setup_.limits, now, progress_},
                           consumers);
   setup_.manager->set_consumers(consumers.public_count());
+  if (core.store().needs_cold_store(said.step.sequence)) consumers.delay_answer(nullptr);
   if (said.step.what != request_step::outcome::done) return said.step;
   left_ -= std::ssize(said.body) / json_per_weight;
   if (request.call == api_call::consumer_names || request.call == api_call::consumer_list)
@@ -373,6 +439,7 @@ void request_server::give_back_held() {
 }
 
 void request_server::refuse_all(const api_error& why) {
+  end_all_waits();
   for (; !gets_.requests.empty(); pop(gets_))
     bus_.post({gets_.requests.front().reply, status_headers({500, "Stream Offline"})});
   for (; !calls_.requests.empty(); pop(calls_))
@@ -387,6 +454,7 @@ void request_server::refuse_call(const api_error& why) {
 }
 
 void request_server::give_back_all(bool keeps_gets) {
+  end_all_waits();
   while (!parked_.empty())
     unpark(false);
   while (!keeps_gets && !gets_.requests.empty())

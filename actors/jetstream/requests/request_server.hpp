@@ -1,7 +1,7 @@
 // Works off the API requests and the direct gets that wait at a stream, a slice of each kind per
 // turn. Each kind keeps its order. One overtakes the other, so that a long search for a new
-// consumer delays no get, but gets keep their order with purges and deletions. Part of the stream's
-// actor.
+// consumer delays no get, but gets keep their order with purges and deletions. A request that needs
+// the cold store is set aside meanwhile, and then joins its queue anew. Part of the stream's actor.
 #pragma once
 
 #include <deque>
@@ -25,7 +25,8 @@ namespace troupe::jetstream {
 class request_server final : public api_target, private answer_sink {
 public:
   request_server(stream_setup& setup, stream_bus& bus, stream_turns& turns)
-      : setup_(setup), bus_(bus), turns_(turns) {}
+      : setup_(setup), bus_(bus), turns_(turns),
+        cold_alarm_(turns.home(), [this] { end_late_waits(); }) {}
 
   void share_slices(std::shared_ptr<call_slices> slices) override { slices_ = std::move(slices); }
 
@@ -80,6 +81,22 @@ private:
     nanos deadline{};
   };
 
+  struct cold_wait {
+    stream_request request;
+    api_request_ptr origin; // null for a direct get
+    consumer_progress progress;
+    stream_seq missing{};
+    nanos deadline{};
+    std::shared_ptr<const void> ticket = std::make_shared<char>(); // its read is wanted
+  };
+
+  /// Takes the content of the lane's first request, which the caller pops.
+  void set_aside(lane& from, stream_seq missing);
+  void end_wait(std::uint64_t number, bool has_worked);
+  void end_late_waits();
+  void end_all_waits();
+  /// Counts a request that has joined calls_.
+  void note_call(const stream_request& added, const api_request_ptr& origin);
   /// The response to the first one of calls_. False: it need not wait for the catalog.
   bool park(const consumer_answer& said);
   /// Stages the first response, or 10008 in its place.
@@ -119,6 +136,9 @@ private:
   const consumer_keeper* keeper_ = nullptr;
   std::list<parked_response> parked_; // their bodies count in `waiting_bytes_`
   std::multiset<std::string> parked_consumers_;
+  std::map<std::uint64_t, cold_wait> cold_waits_;        // by their numbers
+  std::map<std::uint64_t, consumer_progress> returning_; // of those calls_ that have waited so
+  alarm_timer cold_alarm_;
   std::uint64_t arrived_ = 0;
   std::size_t waiting_bytes_ = 0;
   std::size_t redrives_ = 0; // among calls_

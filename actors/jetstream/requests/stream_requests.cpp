@@ -272,6 +272,7 @@ bool stream_request::reuse() {
   get.last_by_subj = std::move(subject);
   search = {};
   reads = {};
+  unreadable = {};
   info.reset();
   purge.reset();
   batch.reset();
@@ -311,12 +312,18 @@ stream_info make_stream_info(const stream_core& core, const stream_facts& facts,
 request_step serve(stream_request& request, stream_core& core, const stream_facts& facts,
                    std::int64_t now, answer_sink& out) {
   const std::uint64_t waits = core.store().page_waits();
-  const request_step step = serve_call(request, core, facts, now, out);
-  if (!request.reads.is_hopeless(step.sequence, now, core.store().page_waits() > waits))
-    return step;
+  std::string why;
+  if (request.unreadable != stream_seq{}) {
+    why = cold_unreadable_text(request.unreadable);
+  } else {
+    const request_step step = serve_call(request, core, facts, now, out);
+    if (!request.reads.is_hopeless(step.sequence, now, core.store().page_waits() > waits))
+      return step;
+    why = unreadable_text(step.sequence);
+  }
   if (request.call != api_call::direct_get)
-    return refuse(request, unreadable_error(step.sequence), out);
-  out.answer(header_builder(500, unreadable_text(step.sequence)).finish(), {}, {});
+    return refuse(request, make_api_error(api_errc::stream_general_error, why), out);
+  out.answer(header_builder(500, why).finish(), {}, {});
   return done;
 }
 

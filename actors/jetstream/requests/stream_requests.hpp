@@ -19,6 +19,7 @@
 #include "protocol/jetstream/api_subject.hpp"
 #include "protocol/jetstream/stream_info.hpp"
 #include "protocol/jetstream/stream_requests.hpp"
+#include "protocol/raft/ids.hpp"
 
 namespace troupe::jetstream {
 
@@ -52,6 +53,7 @@ struct stream_facts {
   std::function<void(const std::string& name)> on_consumer_created;
   std::function<cluster_info()> describe_group;
   std::function<std::optional<api_error>(const stream_placement&)> step_down;
+  std::function<std::vector<raft::node_id>()> voters;
 
   bool is_clustered() const { return cluster && cluster->is_in_catalog; }
   cluster_info describe_cluster() const {
@@ -108,6 +110,7 @@ struct stream_request {
   message_get_request get{};
   single_search search{};
   read_attempts reads{};
+  stream_seq unreadable{}; // the cold store has not given it, so the request fails
   std::unique_ptr<info_progress> info{};
   std::unique_ptr<purge_progress> purge{};
   std::unique_ptr<direct_batch_progress> batch{};

@@ -41,6 +41,8 @@ public:
   std::function<bool()> is_disk_full = [] { return false; };
   std::shared_ptr<cut_off_accounts> cut_off = std::make_shared<cut_off_accounts>();
   std::atomic<bool> is_stopping{false};
+  /// This node may not write to the cold store, while another one may.
+  std::atomic<bool> lacks_cold_claim{false};
 
   bool is_leaving() const { return is_stopping || (is_lame_duck && *is_lame_duck); }
 

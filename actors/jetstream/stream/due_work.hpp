@@ -38,6 +38,10 @@ inline std::string unreadable_text(stream_seq seq) {
   return "message " + std::to_string(value(seq)) + " cannot be read from the disk";
 }
 
+inline std::string cold_unreadable_text(stream_seq seq) {
+  return "message " + std::to_string(value(seq)) + " cannot be read from the cold store";
+}
+
 /// Notices a message that stays unreadable although another thread has read it again and again.
 class read_attempts {
 public:

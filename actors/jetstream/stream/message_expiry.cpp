@@ -43,6 +43,8 @@ std::optional<stream_seq> message_expiry::expire(const stream_config& config,
                                                  const remover& remove) {
   const std::chrono::nanoseconds max_age = config.max_age;
   if (max_age.count() <= 0) age_due_ = never;
+  if (age_due_ <= now && store.totals().first < store.cold_end())
+    if (const auto missing = expire_cold(max_age, store, now)) return missing;
   if (age_due_ <= now) {
     const bool may_hold_ttls = config.allow_msg_ttl || config.mirror || !config.sources.empty();
     if (!may_hold_ttls)
@@ -50,6 +52,22 @@ std::optional<stream_seq> message_expiry::expire(const stream_config& config,
     if (const auto missing = expire_old(max_age, store, now, remove)) return missing;
   }
   return expire_ttls(store, now, remove);
+}
+
+/// Removes whole segments, which needs no object. Local messages wait until all are gone.
+std::optional<stream_seq> message_expiry::expire_cold(std::chrono::nanoseconds max_age,
+                                                      storage::stream_store& store,
+                                                      std::int64_t now) {
+  const auto all = store.cold_segments();
+  const auto young = std::ranges::find_if(all, [&](const auto& in) {
+    return in->messages > 0 && later_by(in->last_time, max_age) > now;
+  });
+  const bool is_any_young = young != all.end();
+  const std::int64_t due = is_any_young ? later_by((*young)->last_time, max_age) : now;
+  const auto missing =
+      store.remove_before(is_any_young ? (*young)->first() : store.cold_end()).needs_read;
+  if (!missing) age_due_ = due;
+  return missing;
 }
 
 /// Where times are known to rise, it reads only the messages of a binary search.

@@ -1,7 +1,7 @@
 // Finds the messages of a stream that have outlived `max_age` or their own `Nats-TTL`.
 //
 // `max_age` stops at the first young message, also if a step of the clock has given later ones
-// earlier times.
+// earlier times. A cold segment goes as a whole, with its newest message.
 //
 // Pure. Keeps 16 bytes for each message with a TTL; the stream rebuilds them from its messages.
 #pragma once
@@ -41,6 +41,8 @@ private:
   std::int64_t ttl_due() const { return ttls_.empty() ? never : ttls_.front().first; }
   std::optional<stream_seq> expire_ttls(storage::stream_store& store, std::int64_t now,
                                         const remover& remove);
+  std::optional<stream_seq> expire_cold(std::chrono::nanoseconds max_age,
+                                        storage::stream_store& store, std::int64_t now);
   std::optional<stream_seq> cut_off_old(std::chrono::nanoseconds max_age,
                                         storage::stream_store& store, std::int64_t now) const;
   std::optional<stream_seq> expire_old(std::chrono::nanoseconds max_age,

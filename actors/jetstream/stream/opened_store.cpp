@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/jetstream/stream/due_work.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/publish_headers.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 
@@ -62,6 +63,7 @@ void opened_store::skip(std::uint64_t count, std::int64_t time) {
 }
 
 bool may_page(const stream_config& config) {
+  if (config.allow_rollup_hdrs && uses_cold_storage(config)) return true; // an object store
   return config.storage == storage_type::file && config.retention == retention_policy::limits
          && config.max_msgs_per_subject <= 0 && !config.allow_rollup_hdrs && !config.allow_msg_ttl
          && config.subject_delete_marker_ttl.count() <= 0 && !config.allow_msg_schedules
@@ -83,6 +85,8 @@ result<opened_store> open_store(storage::file_system& files, storage::store_opti
   if (!store) return store.error();
   out.store = std::move(*store);
   if (window.count() > 0) fill_ids(out, std::move(visited));
+  // A transfer brings the rows before the local messages, and no opening waits for the cold store.
+  if (out.store->totals().last < out.store->cold_end()) return out;
   std::string buffer;
   const auto where = out.store->place_later(out.store->totals().last)();
   const auto last = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();

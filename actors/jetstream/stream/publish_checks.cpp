@@ -244,6 +244,9 @@ struct publish_checks {
     if (!has_sequences()) return store_failed("the stream has used up its sequences");
     const auto more = static_cast<std::int64_t>(staged_bytes() + bytes());
     if (!m.is_wanted || stream.usage.account_has_room(more)) return {};
+    // Limits remove cold messages first, which gives no room back.
+    if (store.cold_totals().messages > 0)
+      return publish_result::refusal(api_errc::account_resources_exceeded);
     const storage::attempt<std::uint64_t> freed = size_of_displaced();
     if (freed.needs_read)
       return publish_result{publish_result::outcome::needs_read, *freed.needs_read};

@@ -190,6 +190,8 @@ publish_result stream_core::accept(incoming_message& m, std::int64_t now, held_a
     if (may_wait) rollup_.reset();
     return std::move(*found);
   }
+  if (m.said.rollup == rollup_kind::subject && pages_rollups())
+    if (objection found = roll_up_paged(m)) return std::move(*found);
   if (may_wait && !roll_up_ahead(m)) return {publish_result::outcome::needs_read};
   return append(m, now, out);
 }
@@ -202,7 +204,14 @@ objection stream_core::check(incoming_message& m, const batch_prefix* batch, std
     m.is_wanted = is_wanted_ && is_wanted_(m.subject);
   if (late_trim_) [[unlikely]]
     if (objection found = await_trim(m, batch)) return found;
-  return note_refusal(check_publish(checked(), m, batch, now));
+  objection found = note_refusal(check_publish(checked(), m, batch, now));
+  if (found || m.said.rollup == rollup_kind::none || !pages_rollups()) return found;
+  if (m.said.rollup == rollup_kind::subject && !rolls_up_many(m) && batch == nullptr
+      && m.origin != message_origin::redrive)
+    return found;
+  return publish_result::refusal(
+      api_errc::stream_rollup_failed,
+      "with cold storage a rollup is for one subject, and not in a batch");
 }
 
 objection stream_core::check_arrival(incoming_message& m) {
@@ -267,7 +276,8 @@ publish_result stream_core::append(const incoming_message& m, std::int64_t now, 
     note_id(last_id_, seq, now, m.is_wanted);
     if (!m.is_wanted && on_skipped_id_) on_skipped_id_(last_id_, seq, now);
   }
-  if (!m.headers.empty() && config_.allow_rollup_hdrs && !config_.deny_purge) roll_up(m, seq);
+  if (!m.headers.empty() && config_.allow_rollup_hdrs && !config_.deny_purge && !pages_rollups())
+    roll_up(m, seq);
   update_usage();
   return {m.is_wanted ? publish_result::outcome::stored : publish_result::outcome::skipped, seq};
 }
@@ -341,6 +351,23 @@ bool stream_core::roll_up_ahead(const incoming_message& m) {
   return rollup_->done;
 }
 
+objection stream_core::roll_up_paged(const incoming_message& m) {
+  const auto wait_for = [this](stream_seq missing) {
+    if (!store_->needs_cold_store(missing))
+      return publish_result{publish_result::outcome::needs_read, missing};
+    return publish_result::refusal(api_errc::stream_rollup_failed,
+                                   "the subject has cold messages; purge it instead");
+  };
+  for (step_budget budget; budget; budget.spend()) {
+    const auto [there, missing] = store_->subject(m.subject);
+    if (missing) return wait_for(*missing);
+    if (!there) return {};
+    if (!store_->remove(there->first, m.subject)) return wait_for(there->first);
+    note_removals();
+  }
+  return publish_result{publish_result::outcome::needs_read};
+}
+
 void stream_core::roll_up_matching(const incoming_message& m, stream_seq seq) {
   if (m.origin == message_origin::client && std::exchange(rollup_, std::nullopt)) return;
   storage::purge_request older;
@@ -383,7 +410,20 @@ std::optional<stream_seq> stream_core::trim_totals() {
   const auto exceeds = [&] { return is_beyond_limits(config_, messages, bytes); };
   stream_seq stays = all.first;
   std::optional<stream_seq> missing;
-  for (; messages > 0 && exceeds() && all.messages - messages < passed_at_once;
+  bool keeps_cold = false;
+  if (stays < store_->cold_end()) [[unlikely]]
+    for (const auto& in : store_->cold_segments()) {
+      // A segment from before a lower limit stays until the rest has three quarters of that.
+      keeps_cold = !exceeds()
+                   || !is_beyond_limits(config_, (messages - in->messages) * 4 / 3 + 1,
+                                        (bytes - in->bytes) * 4 / 3 + 1);
+      if (keeps_cold) break;
+      messages -= in->messages;
+      bytes -= in->bytes;
+      stays = store_->next_live(in->gaps->end());
+    }
+  for (const std::uint64_t local = messages;
+       !keeps_cold && messages > 0 && exceeds() && local - messages < passed_at_once;
        --messages, ++stays) {
     if (all.deleted > 0) stays = store_->next_live(stays);
     if (config_.max_bytes <= 0) continue;
@@ -392,7 +432,7 @@ std::optional<stream_seq> stream_core::trim_totals() {
     if (missing) break;
     bytes -= size.known;
   }
-  exceeds_totals_ = messages > 0 && exceeds();
+  exceeds_totals_ = !keeps_cold && messages > 0 && exceeds();
   if (stays != all.first) {
     if (const auto late = store_->remove_before(stays).needs_read) {
       exceeds_totals_ = true;

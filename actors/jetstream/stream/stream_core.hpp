@@ -166,7 +166,7 @@ private:
     return config_.discard == discard_policy::old_messages
            && (config_.max_msgs > 0 || config_.max_bytes > 0);
   }
-  void update_usage() { usage_->set(static_cast<std::int64_t>(store_->totals().bytes)); }
+  void update_usage() { usage_->set(static_cast<std::int64_t>(store_->local_bytes())); }
   stream_seq store_message(const incoming_message& m, std::int64_t now, held_answers& out);
   void note_id(std::string_view id, stream_seq seq, std::int64_t time, bool has_message);
   void forget_stored_ids();
@@ -174,6 +174,12 @@ private:
   objection note_refusal(objection found);
   /// One step. False: the message has to wait for more.
   bool roll_up_ahead(const incoming_message& m);
+  /// Returns whether rollups may miss a page, as in an object store with cold storage.
+  bool pages_rollups() const {
+    return config_.allow_rollup_hdrs && !config_.deny_purge && may_page(config_);
+  }
+  /// Removes the subject's messages before its rollup is stored.
+  objection roll_up_paged(const incoming_message& m);
   void roll_up_matching(const incoming_message& m, stream_seq seq);
   void roll_up(const incoming_message& m, stream_seq seq);
   void trim_subject(std::string_view subject, std::uint64_t keep, std::size_t at_most);

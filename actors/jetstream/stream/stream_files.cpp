@@ -30,6 +30,7 @@ result<opened_store> open_stream_store(storage::file_system& files, storage::sto
                                        std::function<void()> on_segment) {
   if (is_replica) options.on_lost = nullptr; // a peer may have them
   options.extent = extent_rule_of(config, options.kind, is_replica);
+  options.has_peers = is_replica;
   options.pages = may_page(config);
   const auto [trust, now] = cluster_clock::of_process().read();
   auto messages = open_store(files, std::move(options), config.duplicate_window, now, trust, form,

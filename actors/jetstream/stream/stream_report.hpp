@@ -71,7 +71,16 @@ public:
     if (oldest.what == outcome::needs_read) return oldest.sequence;
     if (oldest.what != outcome::found) return std::nullopt;
     out_->oldest.sequence = value(oldest.sequence);
-    out_->oldest.read_time = [locate = consumers.stream().store().place_later(oldest.sequence)] {
+    const storage::stream_store& store = consumers.stream().store();
+    if (oldest.sequence < store.cold_end()) { // no page waits for the cold store
+      if (!store.contains(oldest.sequence)) return std::nullopt;
+      const auto ends_before = [&](const auto& in) { return in->gaps->end() <= oldest.sequence; };
+      const storage::segment& in =
+          **std::ranges::partition_point(store.cold_segments(), ends_before);
+      out_->oldest.read_time = [time = in.cold->first_time] { return time; };
+      return std::nullopt;
+    }
+    out_->oldest.read_time = [locate = store.place_later(oldest.sequence)] {
       const result<storage::place> at = locate();
       std::string buffer;
       const auto message = at ? at->read(buffer, storage::wait_mode::may_wait) : at.error();

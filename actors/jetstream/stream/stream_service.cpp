@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "actors/jetstream/cold/stream_offloader.hpp"
 #include "actors/jetstream/stream/cluster_subjects.hpp"
 #include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
@@ -55,6 +56,8 @@ stream_service::stream_service(const service_parts& parts)
   };
 }
 
+stream_service::~stream_service() = default;
+
 // Start and end.
 
 void stream_service::load(stream_core& core, commit_log& commits, storage::consumer_log* log,
@@ -94,12 +97,28 @@ void stream_service::load(stream_core& core, commit_log& commits, storage::consu
   announced_ = commits.committed();
   if (const tenant_factory& make = setup_.tools->make_tenant)
     tenant_ = make({setup_, core, commits, bus_, turns_});
+  follow_cold_rules();
+}
+
+void stream_service::follow_cold_rules() {
+  if (offloader_) return offloader_->on_change();
+  if (!is_tiered_stream(core_->config()) && core_->store().cold_end() == stream_seq{}
+      && core_->store().cold_orders().empty())
+    return;
+  if (setup_.tools->cold)
+    offloader_ = std::make_unique<stream_offloader>(
+        offloader_parts{setup_, *core_, *commits_, turns_, alarm_});
+  else
+    log::error("{} uses cold storage, and this server has none. Its messages stay on the disk, and "
+               "readers of cold ones wait. Add `jetstream.cold_storage` and restart",
+               label_of(setup_));
 }
 
 void stream_service::unload() {
   snapshots_.refuse_unconfirmed();
   close_tenant();
   tenant_.reset();
+  offloader_.reset();
   requests_.wait_for(nullptr);
   keeper_.reset();
   consumers_.reset();
@@ -143,6 +162,7 @@ void stream_service::change(const stream_config& config) {
   if (other_retention && (core_->awaits_resident_store() || !life_.is_sound())) owes_sweep_ = true;
   consumers_->fit_to_stream();
   sources_->configure();
+  follow_cold_rules();
   subscribe();
   turns_.soon();
 }
@@ -407,6 +427,7 @@ bool stream_service::work() {
     return false;
   }
   consumers_->set_time(now);
+  if (offloader_ && is_open_) offloader_->work(now);
   advance_intake(now);
   seal_receipts();
   if (!divert_) alarm_.not_after(inlet_.advance());
@@ -512,6 +533,8 @@ void stream_service::send(const held_answers& answers) {
           return keeper_ ? keeper_->on_committed() : void();
         if (kind == answer_kind::snapshot_signal) [[unlikely]]
           return snapshots_.on_signal(body, !is_broken);
+        if (kind == answer_kind::cold_signal) [[unlikely]]
+          return offloader_ && !is_broken ? offloader_->on_committed() : void();
         bus_.answer(to, headers, is_broken && kind == answer_kind::stored ? refusal : body);
       });
   if (is_broken) refuse_calls(answers, failure());

@@ -26,6 +26,8 @@
 
 namespace troupe::jetstream {
 
+class stream_offloader;
+
 /// The stream's files, as the service sees them.
 class service_host {
 public:
@@ -50,6 +52,7 @@ struct service_parts {
 class stream_service {
 public:
   explicit stream_service(const service_parts& parts);
+  ~stream_service();
   stream_service(const stream_service&) = delete;
   stream_service& operator=(const stream_service&) = delete;
 
@@ -105,6 +108,8 @@ public:
   void check() const;
   /// At the end of a turn. True if it has staged a checkpoint of the sources.
   bool work();
+  /// Stages the receipts and the senders' records for the publishes so far.
+  void seal_receipts();
   /// After `work`, and after the write that follows it.
   void set_alarm();
   /// `taken`, `finished`: as for consumer_supervisor::on_answered.
@@ -184,7 +189,6 @@ private:
   void take_message(const routing::message& m, const publish_stamp& stamp);
   void take_imported(const routing::message& m, const publish_stamp& stamp);
   std::optional<api_error> refusal_of(const routing::producer_ref& publisher) const;
-  void seal_receipts();
   void take_copy(const routing::message& m);
   void trace(const routing::message& m);
   stream_backlog backlog() const { return {waiting_messages_, core_->backlog_bytes()}; }
@@ -194,6 +198,7 @@ private:
   void follow(const request_step& step, bool& blocked);
   void run_tenant(std::int64_t now);
   void close_tenant();
+  void follow_cold_rules();
   void advance_intake(std::int64_t now);
   void run_consumers(std::int64_t now);
   std::int64_t read_time();
@@ -216,7 +221,8 @@ private:
   std::optional<consumer_set> consumers_;
   std::unique_ptr<consumer_keeper> keeper_; // of a memory stream on a node of a cluster
   std::optional<source_set> sources_;
-  std::unique_ptr<stream_tenant> tenant_; // of few streams
+  std::unique_ptr<stream_tenant> tenant_;       // of few streams
+  std::unique_ptr<stream_offloader> offloader_; // likewise
 
   std::uint64_t waiting_messages_ = 0; // staged and not committed
   held_publishers held_;

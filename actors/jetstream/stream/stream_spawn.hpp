@@ -35,6 +35,7 @@ namespace troupe::jetstream {
 class commit_thread;
 class stream_observer;
 class stream_role;
+struct cold_tools;
 struct role_parts;
 
 /// Shared by all streams of the node.
@@ -54,6 +55,7 @@ struct stream_tools {
   std::int64_t max_payload = 1 << 20;
   std::shared_ptr<subject_formats> formats = std::make_shared<subject_formats>();
   std::shared_ptr<cluster_tools> cluster; // nullptr: the node cannot join a JetStream cluster
+  std::shared_ptr<cold_tools> cold;       // nullptr: it has no `cold_storage`
   tenant_factory make_tenant;             // may be empty
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/cold/cold_tools.hpp"
 #include "actors/jetstream/stream/stream_spawn.hpp"
 #include "actors/jetstream/stream/wall_time.hpp"
 #include "actors/observe/logger.hpp"
@@ -118,6 +119,11 @@ void stream_turns::on_job_done(const job_done& job) {
 }
 
 void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq seq, call then) {
+  if (store.needs_cold_store(seq)) { // the board reports a failure
+    const auto go_on = [this, then](bool has_worked) { has_worked ? then() : after_pause(then); };
+    if (!read_cold(store, seq, std::nullopt, go_on)) after_pause(std::move(then));
+    return;
+  }
   const auto how = std::make_shared<result<void>>();
   const auto read = [how, fetch = store.prefetch(seq)] { *how = fetch(); };
   const auto go_on = [this, how, then] {
@@ -128,8 +134,23 @@ void stream_turns::read_elsewhere(const storage::stream_store& store, stream_seq
   if (!fill_cache(read, go_on)) after_pause(std::move(then));
 }
 
+bool stream_turns::read_cold(const storage::stream_store& store, stream_seq seq,
+                             std::optional<std::weak_ptr<const void>> wanted,
+                             std::function<void(bool)> then) {
+  const auto has_worked = std::make_shared<bool>(false);
+  const auto read = [has_worked, wanted = std::move(wanted), fetch = store.prefetch(seq)] {
+    *has_worked = (!wanted || !wanted->expired()) && fetch();
+  };
+  // Without a cold store the read fails at once.
+  const stream_tools& tools = *setup_.tools;
+  return start_job(
+      tools.cold ? tools.cold->readers : *tools.readers, read,
+      [has_worked, then = std::move(then)] { then(*has_worked); }, false);
+}
+
 bool stream_turns::try_read_elsewhere(const storage::stream_store& store, stream_seq seq,
                                       call then) {
+  if (store.needs_cold_store(seq)) return false; // reports are not worth a request
   return fill_cache([fetch = store.prefetch(seq)] { static_cast<void>(fetch()); }, std::move(then));
 }
 

@@ -5,6 +5,8 @@
 
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -66,7 +68,12 @@ public:
   void on_job_done(const job_done& job);
   /// Brings a message into the system's memory. If that fails, `then` comes after a pause.
   void read_elsewhere(const storage::stream_store& store, stream_seq seq, call then);
-  /// Tries that once, and says nothing of a failure. Returns whether the lane has taken the job.
+  /// Fetches a miss that `needs_cold_store`, once, unless `wanted` has expired by its turn. `then`
+  /// hears whether that has worked. Returns whether the lane has taken the job.
+  [[nodiscard]] bool read_cold(const storage::stream_store& store, stream_seq seq,
+                               std::optional<std::weak_ptr<const void>> wanted,
+                               std::function<void(bool)> then);
+  /// Tries a read once, and says nothing of a failure. Returns whether the lane has taken the job.
   [[nodiscard]] bool try_read_elsewhere(const storage::stream_store& store, stream_seq seq,
                                         call then);
   weak_handle<stream_handle> to_stream() const { return {stream_->address()}; }

@@ -159,6 +159,7 @@ class Cluster:
         self.seeds = seeds
         self.sync_always = False
         self.before_exec: dict[str, Callable[[], None]] = {}  # by node; runs in its new process
+        self.jetstream_options: dict[str, str] = {}  # by node; each begins with a comma
         self.flags: dict[str, list[str]] = {}  # by node
         self.environment: dict[str, dict[str, str]] = {}  # by node
 
@@ -265,7 +266,8 @@ accounts {{ $SYS {{ users: [{{user: sys, password: "{self.password}"}}] }} }}
     def _jetstream(self, node: Node) -> str:
         sync = ", sync_interval: always" if self.sync_always else ""
         domain = f", domain: {node.domain}" if node.domain else ""
-        return f"jetstream {{ store_dir: {json.dumps(self.store(node), ensure_ascii=False)}{sync}{domain} }}\n" if node.jetstream else ""
+        more = self.jetstream_options.get(node.name, "")
+        return f"jetstream {{ store_dir: {json.dumps(self.store(node), ensure_ascii=False)}{sync}{domain}{more} }}\n" if node.jetstream else ""
 
     def _seeds(self, cluster: str) -> list[Node]:
         return [n for n in self.nodes if n.cluster == cluster][:self.seeds]

@@ -12,8 +12,9 @@ from .actors import FLAG, Actors, Unsupervised
 from .address import Address
 from .clock import Clock
 from .cluster import Cluster, Node, create, executable, give_jetstream, is_nats_server, plan, plan_super
+from .cold_store import ColdStore
 from .proxy import Proxies
-from .scenario import LINK_FAULTS, STEPS, UNDO, Fault, Scenario
+from .scenario import COLD_OUTAGE, LINK_FAULTS, STEPS, UNDO, Fault, Scenario
 from .text import Problem, plain
 
 COMMAND_SECONDS = 900
@@ -56,6 +57,7 @@ class LocalNodes:
         self.down: set[str] = set()
         self.clocks: dict[str, Clock] = {}
         self.unsupervised: list[str] = []
+        self.cold_store = ColdStore() if scenario.load.cold else None
         try:
             self.prepare(scenario)
             for node in nodes:
@@ -75,6 +77,10 @@ class LocalNodes:
             kinds = {fault.kind for fault in scenario.faults if node.name in fault.nodes}
             if kinds & {"clock", "fail"} and is_nats_server(node.server):
                 raise Problem(f"{node.name} is nats-server: `clock` and `fail` work on Troupe only")
+            if self.cold_store and node.jetstream:
+                if is_nats_server(node.server):
+                    raise Problem(f"{node.name} is nats-server, which has no cold storage")
+                self.cluster.jetstream_options[node.name] = self.cold_store.block(node.name)
             if "clock" in kinds:
                 self.clocks[node.name] = Clock(node)
                 self.cluster.environment[node.name] = self.clocks[node.name].environment
@@ -93,6 +99,8 @@ class LocalNodes:
         self.cluster.start_node(node, server)
 
     def begin(self, fault: Fault) -> str:
+        if self.cold_store and fault.kind == COLD_OUTAGE:
+            return self.cold_store.begin_outage(fault.nodes)
         if fault.kind in LINK_FAULTS:
             self.proxies.apply(self.pairs(fault), fault)
             return ""
@@ -127,6 +135,8 @@ class LocalNodes:
         return ""
 
     def end(self, fault: Fault) -> str:
+        if self.cold_store and fault.kind == COLD_OUTAGE:
+            return self.cold_store.end_outage(fault.nodes)
         if fault.kind in LINK_FAULTS:
             self.proxies.apply(self.pairs(fault), None)
             return ""
@@ -173,6 +183,8 @@ class LocalNodes:
     def close(self) -> None:
         self.cluster.stop()
         self.proxies.close()
+        if self.cold_store:
+            self.cold_store.close()
         for clock in self.clocks.values():
             clock.folder.cleanup()
 

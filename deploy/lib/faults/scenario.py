@@ -21,6 +21,7 @@ FILE_FAULTS = ("flip", "cut_file")
 DISK_FAULTS = (*DRIVE_FAULTS, *FILE_FAULTS, "wipe", "copy_store", "old_store")
 STEPS = ("lead", "scale", "remove_peer", "remove_server")  # requests to JetStream
 KINDS = (*NODE_FAULTS, *LINK_FAULTS, *DISK_FAULTS, *STEPS, "clock", "fail")
+COLD_OUTAGE = "cold_outage"  # not among KINDS, from which random runs draw
 INSTANT = ("restart", "copy_store", "fail", *STEPS)
 REPLICAS_MAX = 5
 # The command that takes a fault back, on nodes of the user's own.
@@ -261,11 +262,15 @@ def read(table: dict[str, Any], jetstream: bool = False) -> Scenario:
 
 
 def check_faults(faults: list[Fault], load: Load, nodes: list[str], own: bool) -> None:
+    if load.cold and (own or not load.jetstream):
+        raise Problem("workload: cold = true needs jetstream = N, and local nodes")
     for fault in faults:
         if own and fault.destroys:
             raise Problem(f"{fault}: that is for local nodes, whose stores the tool has created. On your own, put it into a `kill` command")
         if (fault.kind in (*DISK_FAULTS, *STEPS) or fault.actor in ("stream", "meta")) and not load.stored:
             raise Problem(f"{fault} needs a workload with jetstream, work_queue, kv or objects")
+        if fault.kind == COLD_OUTAGE and not load.cold:
+            raise Problem(f"{fault} needs a workload with cold = true")
         if fault.kind == "remove_server" and len(nodes) == 1:
             raise Problem(f"{fault}: it is the only one")
         if own and fault.kind in ("clock", "fail"):
@@ -284,7 +289,7 @@ def read_load(load: Reader, jetstream: bool) -> Load:
     stored = stored or (JETSTREAM_RATE if jetstream else 0)
     work_queue, kv, objects = (load.number(kind, 0, RATE_MAX) for kind in ("work_queue", "kv", "objects"))
     replicas, direct_gets = load.replicas("replicas"), load.take("direct_gets", bool, False)
-    lazy = load.take("lazy", bool, False)
+    lazy, cold = (load.take(key, bool, False) for key in ("lazy", "cold"))
     stored_size = load.size("stored_size", "0", 0, 512 << 10)
     clients = load.take("clients", str, "stay")
     subject = load.take("subject", str, "_troupe")
@@ -298,7 +303,8 @@ def read_load(load: Reader, jetstream: bool) -> Load:
         raise Problem('workload: clients is "stay" (each at its node) or "move" (to the next node when theirs is gone)')
     if not re.fullmatch(r"[\w-]+(\.[\w-]+)*", subject) or len(subject) > 100:
         raise Problem("workload: subject is the beginning of a subject, without wildcards")
-    return Load(stream, requests, queue, clients == "move", subject, size, stored, work_queue, kv, replicas, direct_gets, stored_size, objects, lazy)
+    return Load(stream, requests, queue, clients == "move", subject, size, stored, work_queue, kv, replicas, direct_gets, stored_size, objects,
+                lazy, cold)
 
 
 def read_expect(expect: Reader) -> Expect:
@@ -357,21 +363,21 @@ def touch(a: Fault, b: Fault, layer: str) -> bool:
 
 def read_targets(fault: Reader, kind: str, nodes: list[str]) -> tuple[str, ...]:
     named = fault.take(kind, (str, list))
-    if named == "all" and kind in DISK_FAULTS:
+    if named == "all" and kind in (*DISK_FAULTS, COLD_OUTAGE):
         return tuple(nodes)
     named = [named] if isinstance(named, str) else named
     if not named or any(name not in nodes for name in named) or len(set(named)) != len(named):
         raise Problem(f"{fault.where}: {kind} names {plain(repr(named))}; the nodes are {', '.join(nodes)}")
-    if kind not in DISK_FAULTS and len(named) not in ((1, 2) if kind in LINK_FAULTS else (1,)):
+    if kind not in (*DISK_FAULTS, COLD_OUTAGE) and len(named) not in ((1, 2) if kind in LINK_FAULTS else (1,)):
         raise Problem(f"{fault.where}: {kind} takes " +
                       ("two nodes, or one for all its links" if kind in LINK_FAULTS else "one node"))
     return tuple(named)
 
 
 def read_fault(fault: Reader, nodes: list[str], clusters: tuple[str, ...]) -> Fault:
-    kinds = [kind for kind in KINDS if kind in fault.table]
+    kinds = [kind for kind in (*KINDS, COLD_OUTAGE) if kind in fault.table]
     if len(kinds) != 1:
-        raise Problem(f"{fault.where} needs one of {', '.join(KINDS)}")
+        raise Problem(f"{fault.where} needs one of {', '.join(KINDS)}, {COLD_OUTAGE}")
     kind = kinds[0]
     replicas = fault.replicas(kind) if kind == "scale" else 0
     named = () if replicas else read_targets(fault, kind, [*nodes, *clusters] if kind in LINK_FAULTS else nodes)

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from .expectations import BEFORE_SECONDS, LATE_SECONDS, Event
-from .scenario import LINK_FAULTS
+from .scenario import COLD_OUTAGE, LINK_FAULTS
 
 RETURN_SECONDS = 5  # after the end of its fault, a node counts as healthy again
-HARMLESS = ("lead", "scale", "remove_peer")  # their nodes stay healthy
+HARMLESS = ("lead", "scale", "remove_peer", COLD_OUTAGE)  # their nodes stay healthy
 BAD_DISKS = ("full", "slow_disk", "hang_disk", "disk_errors")  # their nodes can still reach a leader
 
 

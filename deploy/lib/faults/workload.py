@@ -82,6 +82,7 @@ class Load:
     stored_size: int = 0
     objects: float = 0  # puts
     lazy: bool = False
+    cold: bool = False  # the stream of `jetstream` keeps all but its newest messages in a cold store
 
     @property
     def stored(self) -> float:
@@ -258,6 +259,7 @@ class Workload:
         self.clients_move = load.clients_move
         self.direct_gets = load.direct_gets
         self.stream_options = {"metadata": {"troupe.sync": "lazy"}} if load.lazy else {}
+        self.is_cold = load.cold
         self.members: list[Member] = []  # that were started
         self.filling = "x" * load.size
         self.stored_filling = "x" * load.stored_size

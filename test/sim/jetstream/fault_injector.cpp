@@ -431,8 +431,19 @@ bool fault_injector::has_damaged_with_index(size_t node, std::string_view text) 
   });
 }
 
+bool fault_injector::has_damaged_index_of(size_t node, std::string_view text) const {
+  const size_t from = text.find('/'), to = text.find(".seg");
+  if (from == text.npos || to == text.npos || to < from) return false;
+  const std::string_view path = text.substr(from, to - from + std::string_view{".seg"}.size());
+  const size_t slash = path.rfind('/');
+  const storage::stream_files stream{nullptr, std::string{path.substr(0, slash)}, nullptr};
+  return damaged_files_.contains(
+      {node, stream.index_path(storage::file_number(path.substr(slash + 1), ".seg"))});
+}
+
 bool fault_injector::explains(size_t node, std::string_view text) const {
   const auto says = [text](std::string_view part) { return text.find(part) != text.npos; };
+  if (cold && cold->explains(text)) return true;
   if (!failures_.empty() && says(injected_failure().what())) return true;
   if ((failures_.contains({node, rare_path::failed_stream}) || erring_.contains(node))
       && says("is tried again: the stream failed"))
@@ -441,6 +452,14 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
       && (says("on an old copy of its store:") || says("/quarantine/")))
     return true;
   if (says("has lost messages, and so has its index") && has_damaged_with_index(node, text))
+    return true;
+  if (says(".list is damaged, and is fetched anew")
+      && std::ranges::any_of(damaged_files_, [&](const auto& one) {
+           return one.first == node && one.second.ends_with(".list") && says(one.second);
+         }))
+    return true;
+  // A segment without messages may go before its index has been read for the last time.
+  if (says("is gone, and its index cannot be read") && has_damaged_index_of(node, text))
     return true;
   if (says("a majority of its replicas")) return !filled_.empty() || !erring_.empty();
   if (erring_.contains(node)

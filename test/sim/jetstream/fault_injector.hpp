@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "test/sim/cluster_simulation.hpp"
 #include "test/sim/jetstream/jetstream_shape.hpp"
+#include "test/sim/jetstream/simulated_cold_store.hpp"
 
 namespace troupe::test {
 
@@ -40,6 +42,7 @@ public:
   /// How often the node has lost its streams.
   size_t losses_of(size_t node) const { return losses_.at(node); }
 
+  std::shared_ptr<simulated_cold_store> cold; // nullptr without cold storage
   /// A node has woken up from a long pause, and does not know yet that it is cut off.
   std::function<void(size_t node)> on_stale_node = [](size_t) {};
 
@@ -58,6 +61,8 @@ private:
   void damage_file(rare_path kind, size_t node, const std::string& path);
   /// Returns whether the text names a segment that was damaged together with its index file.
   bool has_damaged_with_index(size_t node, std::string_view text) const;
+  /// Returns whether the text names a segment whose index file was damaged.
+  bool has_damaged_index_of(size_t node, std::string_view text) const;
   void fill_disk(size_t node, nanos duration);
   void hang_disk(size_t node, nanos duration);
   void fail_syncs(size_t node, nanos duration);

@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "test/sim/jetstream/cold_checker.hpp"
 #include "test/sim/jetstream/fault_injector.hpp"
 #include "test/sim/jetstream/history_checker.hpp"
 #include "test/sim/jetstream/member_operator.hpp"
@@ -28,7 +29,7 @@ constexpr size_t most_bursts = 6;
 constexpr nanos recovery_time = 10s; // from the end of the last fault
 
 /// Rare paths that a server tells of in its log.
-constexpr std::array<std::pair<std::string_view, rare_path>, 10> logged_paths{{
+constexpr std::array<std::pair<std::string_view, rare_path>, 12> logged_paths{{
     {"this replica is repaired", rare_path::repair},
     {"since its server has no room", rare_path::declined_entry},
     {"begins a group", rare_path::new_group},
@@ -38,6 +39,8 @@ constexpr std::array<std::pair<std::string_view, rare_path>, 10> logged_paths{{
     {"has copied the stream", rare_path::transfer},
     {"has copied the catalog", rare_path::catalog_transfer},
     {"reads its whole index", rare_path::end_of_paging},
+    {"has copied the list of", rare_path::copied_cold_part},
+    {"cold.log is damaged", rare_path::damaged_cold_log},
     {"of an interrupted write", rare_path::torn_write},
 }};
 /// Any other error in a log fails the run, unless a fault of that node explains it.
@@ -171,6 +174,7 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
     clients.burst();
     members.burst();
     releases.burst();
+    if (faults.cold) faults.cold->strike();
     // A change of members outlasts one burst of clients.
     if (shape.changes != member_changes::none) {
       world.run_until(world.time + world.up_to(100ms));
@@ -181,6 +185,7 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
     world.run_until(world.time + 20ms + world.up_to(world.below(2) == 0 ? 100ms : 3s));
   }
   releases.finish_rollout();
+  if (faults.cold) world.run_until(std::max(world.time, faults.cold->calm_from()));
   faults.end();
   members.restore();
   if (members.has_evacuated_without_spare()) {
@@ -220,10 +225,18 @@ void play_calm(cluster_simulation& world, workload& clients, nanos calm_from,
   await_check(world, recovered_by + recovery_time, [&] { return check_health(world, shape); });
   if (!world.fault.empty()) return;
   clients.read_back();
-  await_clients(world, clients, world.time + recovery_time + 600 * world.distance);
+  const nanos cold_gets = shape.has_cold_storage ? 30s : 0s;
+  await_clients(world, clients, world.time + recovery_time + cold_gets + 600 * world.distance);
   if (shape.jetstream_nodes == 1) return;
   await_check(world, world.time + recovery_time, [&] { return compare_reports(world, shape); });
   await_files(world, shape);
+}
+
+/// A failed step may pause for 30 s, and an order waits for some hours.
+void await_deletions(cluster_simulation& world, const simulated_cold_store& cold,
+                     const jetstream_shape& shape) {
+  await_check(world, world.time + 50s, [&] { return find_unused_object(world, cold); });
+  if (world.fault.empty()) await_files(world, shape);
 }
 
 /// The messages of memory streams end here, so the histories are judged before.
@@ -299,6 +312,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   member_operator members(world, shape);
   const jetstream_shape survivable = shape_for_faults(shape);
   fault_injector faults(world, survivable);
+  if (shape.has_cold_storage) faults.cold = simulated_cold_store::attach(world);
   release_operator releases(world, faults, shape);
   clients.expect_order_if([&releases] { return releases.holds_publishes(); });
   faults.on_stale_node = [&clients](size_t node) { clients.read_through(node); };
@@ -308,6 +322,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
 
   play_faults(world, clients, members, releases, faults, shape);
   if (world.fault.empty()) play_calm(world, clients, faults.calm_from(), shape);
+  if (faults.cold) await_deletions(world, *faults.cold, shape);
   if (world.fault.empty()) world.fail(check_catalog(clients.passing));
   for (const stream_history& stream : clients.streams)
     if (world.fault.empty() && shape.lazy != lazy_streams::cut_anywhere)
@@ -321,6 +336,7 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   for (size_t node = 0; node < shape.nodes; ++node)
     world.kill(node);
   if (world.fault.empty() && shape.replicas > 1) world.fail(compare_files(world, shape));
+  if (world.fault.empty() && faults.cold) world.fail(check_objects(world, *faults.cold));
   world.shut_down();
   run_outcome outcome;
   outcome.fault = world.fault;

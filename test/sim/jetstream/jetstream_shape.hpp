@@ -32,6 +32,7 @@ struct jetstream_shape {
   bool has_options = false;      // `troupe.*`: linearizable gets, and the stream `jobs`
   bool changes_releases = false; // see `release_operator`
   bool toggles_paging = false;   // updates allow and forbid it for the stream `log`
+  bool has_cold_storage = false; // for the stream `log`, which then has a short duplicate window
   lazy_streams lazy = lazy_streams::none;
   std::vector<rare_path> faults{}; // empty: the seed chooses among all that the shape survives
   bool is_logged = false; // faults, requests, answers and the servers' logs go to standard error

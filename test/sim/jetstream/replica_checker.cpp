@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "storage/cold/cold_object.hpp"
 #include "storage/consumer_log.hpp"
 #include "storage/store_directory.hpp"
 #include "test/storage/faulty_file_system.hpp"
@@ -67,9 +68,11 @@ result<std::string> text_of(storage::file_system& disk, storage::store_options o
   if (!store) return store.error();
   const storage::store_state state = (*store)->totals();
   std::string text = fmt::format("{} to {}:", value(state.first), value(state.last));
+  std::string buffer;
   for (stream_seq at = state.first; at <= state.last; at = at + 1) {
     if (!(*store)->contains(at)) continue;
-    const auto m = (*store)->read(at);
+    const auto where = (*store)->place_later(at)();
+    const auto m = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();
     if (!m) return m.error();
     text += fmt::format(
         " {}={}@{}", value(at),
@@ -165,6 +168,12 @@ std::string compare_files(cluster_simulation& world, const jetstream_shape& shap
       storage::store_options options;
       options.directory = (*store)->directory_of(stream.id);
       options.stream_id = stream.id;
+      if (const auto& cold = world.hosts[node].sizes.cold.store) {
+        options.pages = true;
+        options.cache = std::make_shared<storage::page_cache>(1 << 20);
+        options.cold = std::make_shared<storage::cold_access>(
+            cold, std::make_shared<storage::range_cache>(1 << 20));
+      }
       const result<std::string> text = text_of(disk, std::move(options));
       if (!text) return "a replica cannot be read: " + text.error().context;
       streams[stream.name].push_back(

@@ -74,10 +74,10 @@ void workload::set_up() {
   jetstream_client& client = clients_[janitor];
   client.connection.start([this, &client] {
     for (const stream_history& stream : streams) {
-      // The window is longer than any run.
+      // The window is longer than any run, unless it would keep the messages local.
       const std::string more = fmt::format(
           R"(,"duplicate_window":{},"max_msgs_per_subject":{},"retention":"{}","allow_direct":true)",
-          nanos(24h).count(), stream.most_per_subject,
+          nanos(is_cold(stream) ? 100ms : 24h).count(), stream.most_per_subject,
           stream.is_work_queue ? "workqueue" : "limits");
       std::string storage = storage_;
       if (shape_.changes == member_changes::through_one && world_.below(2) == 0)
@@ -85,6 +85,9 @@ void workload::set_up() {
       if (shape_.has_options && &stream == &keys_)
         storage += R"(,"metadata":{"troupe.linearizable":"true"})";
       if (shape_.lazy != lazy_streams::none) storage += R"(,"metadata":{"troupe.sync":"lazy"})";
+      if (is_cold(stream))
+        storage += fmt::format(R"(,"metadata":{{"troupe.cold_after":"{}ms"}})",
+                               100 << 2 * world_.below(3));
       if (&stream == &log_) log_config_ = storage + more;
       insist(client, "the creation of " + stream.name,
              [&] { return client.create_stream(stream.name, storage + more); });
@@ -174,8 +177,9 @@ void workload::operate(jetstream_client& client, size_t role) {
     client.publish_run(log_, subject_in(log_), 2 + world_.below(6), world_.up_to(40ms));
   } else if (role == log_writer || role == other_log_writer || role == producer) {
     stream_history& stream = role == producer ? queue_ : log_;
-    client.publish(stream, subject_in(stream), publish_attempts);
-    if (world_.below(4) == 0) client.repeat_publish(stream);
+    client.publish(stream, subject_in(stream), is_cold(stream) ? 1 : publish_attempts);
+    if (is_cold(stream)) client.publish_run(stream, subject_in(stream), 1 + world_.below(12), 2ms);
+    else if (world_.below(4) == 0) client.repeat_publish(stream);
   } else if (role == key_writer || role == other_key_writer) {
     const std::string key = subject_in(keys_);
     const auto last =
@@ -274,7 +278,7 @@ void workload::read_back() {
   jetstream_client& client = clients_[janitor];
   client.connection.start([this, &client] {
     for (stream_history& stream : streams) {
-      for (int left = 10; left > 0; --left)
+      for (int left = is_cold(stream) ? 0 : 10; left > 0; --left)
         client.repeat_publish(stream);
       if (stream.has_consumer)
         insist(client, "the last ack in " + stream.name, [&] {

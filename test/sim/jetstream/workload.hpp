@@ -50,6 +50,10 @@ private:
   void tend(jetstream_client& client);
   void change_catalog(jetstream_client& client);
   void step_down(jetstream_client& client, size_t role);
+  /// Returns whether it has cold messages. No publish to it is repeated.
+  bool is_cold(const stream_history& stream) const {
+    return shape_.has_cold_storage && &stream == &log_;
+  }
   std::string subject_in(const stream_history& stream);
   uint64_t known_sequence(const stream_history& stream);
 

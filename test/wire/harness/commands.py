@@ -7,10 +7,10 @@ from typing import Any
 from .server import DEADLINE, Server, server_binary
 
 
-def command(server: Server | None, *args: str, code: int = 0) -> list[Any]:
+def command(server: Server | None, *args: str, code: int = 0, deadline: float = 12 * DEADLINE) -> list[Any]:
     """The lines of `--json`."""
     target = [str(server.process.pid)] if server else []
-    done = subprocess.run([server_binary(), *args, *target, "--json"], capture_output=True, text=True, timeout=12 * DEADLINE, check=False)
+    done = subprocess.run([server_binary(), *args, *target, "--json"], capture_output=True, text=True, timeout=deadline, check=False)
     assert done.returncode == code, (done.returncode, done.stdout, done.stderr)
     return [json.loads(line) for line in done.stdout.splitlines()]
 

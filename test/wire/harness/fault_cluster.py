@@ -35,7 +35,7 @@ class FaultCluster(LocalNodes):
         self.proxies = Proxies(lambda: {node.process.pid: node.name for node in nodes if node.process})
         self.proxied = proxied
         self.down: set[str] = set()
-        self.clocks, self.unsupervised = {}, []
+        self.clocks, self.unsupervised, self.cold_store = {}, [], None
 
     def __enter__(self) -> Self:
         try:

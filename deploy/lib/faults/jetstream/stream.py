@@ -41,7 +41,9 @@ class StreamTrial(Trial):
         self.differences: dict[str, str] = {}
 
     def config(self) -> dict[str, Any]:
-        return {"subjects": [f"{self.load.prefix}.j.*"]}
+        metadata = {**self.load.stream_options.get("metadata", {}), "troupe.cold_after": "0s"}
+        cold = {"metadata": metadata, "duplicate_window": 10**9} if self.load.is_cold else {}  # a message stays local for that window
+        return {"subjects": [f"{self.load.prefix}.j.*"], **cold}
 
     def promises(self) -> Iterator[tuple[int, int]]:
         return ((sequence, hash(client.body(number))) for client in self.clients for number, sequence in client.acknowledged())
