@@ -1,7 +1,7 @@
 // A cold store in a folder, for `file://`. Each object is a file.
 //
-// A put writes a hidden file beside the object's name and renames it. What a crash leaves of that
-// goes with the removal of the name, since each upload is announced first.
+// put() writes a hidden file beside the object and renames it. remove() also deletes a hidden file
+// that a crash has left; the stream knows its name, since it announces each upload.
 #pragma once
 
 #include <string>

@@ -1,9 +1,8 @@
 // Watches and writes the cluster's *claims*, by which two copies of a store notice each other and
 // stop deleting. Each node lists them once a minute. The meta leader or single node then goes on:
 //
-//   when it begins to lead, and each hour:  commit a name -> write it -> commit that -> delete the
-//   earlier ones for a prefix whose wait has ended:      commit that -> delete its objects ->
-//   commit that
+//   at first, and each hour:  commit a name -> write it -> commit that -> delete earlier claims
+//   when a prefix is due:     commit that -> delete its objects -> commit that
 //
 // Orders to delete wait for a number of claims. Only a claim that follows a whole hour of one
 // leadership is counted, so neither elections nor a wrong clock shorten that time.

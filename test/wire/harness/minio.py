@@ -1,4 +1,4 @@
-"""Real S3 services on loopback, from conda-forge, and a relay in front of them that delays, fails or spoils requests."""
+"""Real S3 services on loopback, from conda-forge, and a relay in front of them that holds, fails or spoils requests."""
 
 import hashlib
 import hmac
@@ -183,7 +183,6 @@ def spoiled(data: bytes) -> bytes:
 class Relay(LoopbackService):
     """Passes requests on to a service. Set its attributes at any time; they apply to the requests that `chooses(method, path)`.
 
-    delay            seconds before each request
     is_open          an Event; requests wait while it is cleared
     failure          (status, S3's code), answered in the service's place
     spoils_reads     flips a bit in each range that is read
@@ -201,7 +200,6 @@ class Relay(LoopbackService):
     def heal(self) -> None:
         self.chooses: Callable[[str, str], bool] = lambda method, path: True
         self.failure: tuple[int, str] | None = None
-        self.delay = 0.0
         self.spoils_reads = self.spoils_writes = self.drops_answers = False
         self.is_open.set()
 
@@ -220,7 +218,6 @@ class Relay(LoopbackService):
         is_chosen = self.chooses(method, path)
         if is_chosen:
             self.is_open.wait()
-            time.sleep(self.delay)
             if failure := self.failure:
                 return failure[0], [], f"<Error><Code>{failure[1]}</Code></Error>".encode()
         connection = http.client.HTTPConnection("127.0.0.1", self.target, timeout=6 * DEADLINE)
