@@ -32,17 +32,21 @@ stream_seq stream_store::coolable_end() const {
 
 attempt<uint64_t> stream_store::local_bytes_until(int64_t time) const {
   uint64_t bytes = 0;
+  // Counting messages that are not synced yet would start the upload of a short object.
+  const stream_seq limit = coolable_end();
   for (auto at = index_.first_local(); at != index_.segments.end(); ++at) {
     const segment& in = **at;
-    if (in.messages == 0 || in.last_time <= time) {
+    if (in.messages == 0) continue;
+    const stream_seq first = std::max(in.first(), index_.marks.live),
+                     end = index_.segment_end(first);
+    const search_result young = in.last_time > time ? first_in(in, time + 1) : search_result{};
+    if (young.what == search_result::outcome::needs_read) return {bytes, young.sequence};
+    const stream_seq until = std::clamp(
+        limit, first, young.what == search_result::outcome::found ? young.sequence : end);
+    if (until == end) {
       bytes += in.bytes;
       continue;
     }
-    const search_result young = first_in(in, time + 1);
-    if (young.what == search_result::outcome::needs_read) return {bytes, young.sequence};
-    const stream_seq first = std::max(in.first(), index_.marks.live),
-                     end = index_.segment_end(first);
-    const stream_seq until = young.what == search_result::outcome::found ? young.sequence : end;
     const double share = static_cast<double>(until - first) / static_cast<double>(end - first);
     return {bytes + static_cast<uint64_t>(share * static_cast<double>(in.bytes))};
   }

@@ -177,11 +177,21 @@ result<cold_range_ptr> cold_object::range_with(size_t chunk, size_t last, wait_m
     range = std::move(*fetched);
     is_first = access_->cache->take(at).is_first;
   }
-  if (is_first && range->is_of_pass && access_->run_ahead)
-    for (size_t n = 0; n < ranges_ahead; ++n)
-      access_->run_ahead([self = shared_from_this(), from = range->end - first_chunk_unit] {
-        self->read_ahead(from, ranges_ahead * self->access_->max_range_bytes);
-      });
+  if (!is_first || !range->is_of_pass || !access_->run_ahead) return range;
+  for (size_t n = 0; n < ranges_ahead; ++n)
+    access_->run_ahead([self = shared_from_this(), from = range->end - first_chunk_unit] {
+      self->read_ahead(from, ranges_ahead * self->access_->max_range_bytes);
+    });
+  // Those ranges reach through the next object, and all in the one after wait for its directory.
+  access_->run_ahead([self = shared_from_this()] {
+    const auto behind = [](cold_object& one) {
+      const std::lock_guard lock(one.mutex_);
+      return one.next_.lock();
+    };
+    const auto next = behind(*self);
+    if (!next || !next->access_->cache->covering({next->number_, first_chunk_unit})) return;
+    if (const auto after = behind(*next)) static_cast<void>(after->table());
+  });
   return range;
 }
 

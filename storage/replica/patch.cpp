@@ -31,6 +31,9 @@ result<store_patch> read_patch(const stream_store& store, sequence_range wanted,
   // The asker of messages needs the rows also for expired ones, or its entries would not fit.
   const stream_seq front =
       content == patch_content::messages ? at : store.row_start(store.marks().live);
+  // The removals may end within a row that the asker has yet to get, so it needs the cold mark.
+  if (at < std::min(front, store.cold_end()))
+    format::put_cold_range(bytes, {at, store.cold_log().progress().mark});
   for (size_t steps = 0; at < end && steps < most_patch_steps && bytes.size() < most_patch_bytes;
        ++steps) {
     if (at >= front && at < store.cold_end()) {

@@ -93,19 +93,8 @@ result<std::optional<stream_seq>> replica_files::apply(raft::log_position at,
     format::effect first;
     std::string_view rest = entry;
     const auto change = format::take_effect(rest, first) ? cold_change_of(first) : std::nullopt;
-    if (const auto* stored = change ? std::get_if<cold_stored>(&*change) : nullptr) {
-      auto missing = store_.apply_cold(*change);
-      // A transfer that the leader's front has overtaken ends at its own last message, which may
-      // be within a later row. The leader had dropped that whole row by then.
-      const cold_row& row = stored->row;
-      if (const stream_seq front = store_.marks().live;
-          !missing && !compares && row.number > store_.last_cold_row() && row.first < front
-          && front < row.end && row.end <= store_.marks().next) {
-        if (const auto unread = store_.remove_before(row.end).needs_read) return unread;
-        missing = store_.apply_cold(*change);
-      }
-      if (!missing || *missing) return missing;
-    }
+    if (change && std::holds_alternative<cold_stored>(*change))
+      if (auto missing = store_.apply_cold(*change); !missing || *missing) return missing;
   }
   if (store_.is_paged() && store_.mark().index < at.index)
     return change_store(removals_of(entry), std::cref(apply_all));

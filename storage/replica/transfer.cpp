@@ -82,9 +82,10 @@ result<transfer_slice> replica_files::read_slice(stream_seq from, stream_seq the
   transfer_slice slice;
   stream_seq& at = slice.next = std::max(from, first);
   format::put_first(slice.bytes, first);
-  if (const stream_seq local = std::min(store_.cold_end(), end); at < local) {
+  // Also if the front has passed the range: `first` may then be within a row of a later entry.
+  if (const stream_seq local = std::min(store_.cold_end(), end); from < local) {
     format::put_cold_range(slice.bytes, {local, cold_mark()});
-    at = local;
+    at = std::max(at, local);
   }
   if (at < end) format::put_needs(slice.bytes, std::max(at, std::min(theirs, last) + 1));
   for (size_t steps = 0; at < end && steps < most_slice_steps; ++steps) {

@@ -115,6 +115,7 @@ std::string recompress_part(std::string_view stored, std::string_view plain, siz
   const size_t chunks = (plain.size() + compressed_chunk_bytes - 1) / compressed_chunk_bytes;
   const auto encoder = std::make_unique<snappy_block_encoder>();
   std::string out{stored.substr(0, format::header_bytes)};
+  out.reserve(plain.size() + plain.size() / 16); // growing would copy it, into fresh pages
   out.resize(table_entry(chunks + 1));
   for (size_t chunk = 0; chunk < chunks; ++chunk) {
     const size_t from = chunk * compressed_chunk_bytes, at = out.size();

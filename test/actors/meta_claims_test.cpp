@@ -96,6 +96,24 @@ void let_claim(std::chrono::nanoseconds span, std::initializer_list<claiming_nod
 
 } // namespace
 
+TEST_CASE("claims: a node orders no deletion from an old catalog, and names a failed write") {
+  claim_place place;
+  claiming_node node(place);
+  const auto report = [&](const claim_domain& domain) {
+    return node.core->report({}, domain, std::make_shared<claim_state>(node.state));
+  };
+  CHECK_FALSE(report({.is_current = true}).now.may_write);
+  node.work();
+  CHECK(report({.is_current = true}).now.may_order);
+  CHECK(report({}).now.may_write);
+  CHECK_FALSE(report({}).now.may_order);
+  node.fails = [](const auto& step) { return std::holds_alternative<claim_core::write>(step); };
+  let_claim(2h, {&node});
+  CHECK(report({}).foreign_claim == "it cannot write its claim: injected");
+  node.core->set_term(0, place.now);
+  CHECK(report({}).foreign_claim == "");
+}
+
 TEST_CASE("claims: the first is written at once, and each hour replaces it") {
   claim_place place;
   claiming_node node(place);

@@ -52,6 +52,16 @@ TEST_CASE("offload: due messages go once they fill an object, or after an hour",
   CHECK_FALSE(s.uploads()); // one at a time
 }
 
+TEST_CASE("offload: a segment is cut once it is a tenth beyond max_age", "[cold]") {
+  offload_rules rules;
+  CHECK_FALSE(rules.outlasts_max_age(0, 100 * hour));
+  rules.max_age = 10 * hour;
+  CHECK_FALSE(rules.outlasts_max_age(hour, 12 * hour));
+  CHECK(rules.outlasts_max_age(hour, 12 * hour + 1));
+  rules.max_age = INT64_MAX;
+  CHECK_FALSE(rules.outlasts_max_age(12 * hour, hour)); // the clock has gone back
+}
+
 TEST_CASE("offload: local_bytes moves its excess, but not the duplicate window", "[cold]") {
   offloading s{{.cold_after = {},
                 .local_bytes = 5000,

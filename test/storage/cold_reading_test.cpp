@@ -15,16 +15,16 @@ namespace {
 constexpr uint64_t cold_messages = 3000;
 
 /// Two objects of 1.5 MB. Each hundredth message has a subject that its row carries.
-struct two_objects {
-  explicit two_objects(size_t cache_bytes = 8 << 20)
+struct cold_objects {
+  explicit cold_objects(size_t cache_bytes = 8 << 20, uint64_t rows = 2)
       : cache(std::make_shared<range_cache>(cache_bytes)) {
     REQUIRE(files.make_directory("s"));
     open();
-    for (uint64_t n = 1; n <= cold_messages + 1; ++n)
+    for (uint64_t n = 1; n <= rows * cold_messages / 2 + 1; ++n)
       store->append(n % 100 == 1 ? "m." + std::to_string(n) : "c", "", body_of(n),
                     static_cast<int64_t>(n));
     REQUIRE(store->commit_here());
-    for (const uint64_t row : {1U, 2U}) {
+    for (uint64_t row = 1; row <= rows; ++row) {
       const cold_row start{.name = "s/" + std::to_string(row),
                            .number = row,
                            .first = stream_seq{1 + (row - 1) * cold_messages / 2},
@@ -82,7 +82,7 @@ struct two_objects {
 } // namespace
 
 TEST_CASE("cold storage: a get takes two requests, and a replay a few for each object", "[cold]") {
-  two_objects s;
+  cold_objects s;
   REQUIRE(s.blobs->reads == 0);
   REQUIRE(s.read(2222));
   CHECK(s.blobs->reads == 2);
@@ -93,8 +93,35 @@ TEST_CASE("cold storage: a get takes two requests, and a replay a few for each o
   CHECK(s.cache->bytes() == 0);
 }
 
+TEST_CASE("cold storage: a replay has a directory before it needs a range there", "[cold]") {
+  cold_objects s{8 << 20, 3};
+  const auto third = s.store->cold_segment(3)->cold->object;
+  REQUIRE(s.read(1));
+  CHECK_FALSE(third->has_directory());
+  for (uint64_t n = 2; n <= cold_messages / 4; ++n)
+    REQUIRE(s.read(n));
+  CHECK(third->has_directory());
+  const uint64_t reads = s.blobs->reads;
+  REQUIRE(s.read(cold_messages + 2));
+  CHECK(s.blobs->reads == reads + 1);
+}
+
+TEST_CASE("cold storage: only synced messages count towards an upload", "[cold]") {
+  cold_objects s;
+  const auto append = [&] {
+    for (int n = 0; n < 100; ++n)
+      s.store->append("c", "", cold_objects::body_of(1), 1'000'000);
+  };
+  append();
+  REQUIRE(s.store->commit_here());
+  append();
+  CHECK(s.store->local_bytes_until(1'000'000).value() / 10'000 == 10);
+  REQUIRE(s.store->commit_here());
+  CHECK(s.store->local_bytes_until(1'000'000).value() / 10'000 == 20);
+}
+
 TEST_CASE("cold storage: readers get on with a cache that is smaller than their ranges", "[cold]") {
-  two_objects s{200'000};
+  cold_objects s{200'000};
   for (uint64_t n = 1; n <= cold_messages / 2; ++n) {
     REQUIRE((s.read(n) && s.read(n + cold_messages / 2)));
     REQUIRE(s.cache->bytes() <= 200'000);
@@ -102,7 +129,7 @@ TEST_CASE("cold storage: readers get on with a cache that is smaller than their 
 }
 
 TEST_CASE("cold storage: wrong bytes are reported, and never cached or passed over", "[cold]") {
-  two_objects s;
+  cold_objects s;
   if (GENERATE(false, true)) REQUIRE(s.read(2));
   s.blobs->spoils = [](std::string& bytes) { bytes[bytes.size() / 2] ^= 1; };
   CHECK(s.read(700).error().code == errc::io_failed);
@@ -115,7 +142,7 @@ TEST_CASE("cold storage: wrong bytes are reported, and never cached or passed ov
 }
 
 TEST_CASE("cold storage: a listing finds a missing, short or archived object", "[cold]") {
-  two_objects s;
+  cold_objects s;
   cold_object& object = *s.store->cold_segments().front()->cold->object;
   const uint64_t size = object.row().size;
   const blob_entry good{"1", size}, cut{"1", size - 1}, archived{"1", size, false, true};
@@ -128,7 +155,7 @@ TEST_CASE("cold storage: a listing finds a missing, short or archived object", "
 }
 
 TEST_CASE("cold storage: counts, limits and carried messages need no cold store", "[cold]") {
-  two_objects s;
+  cold_objects s;
   s.blobs->is_down = true;
   CHECK(*s.store->messages_from("c", stream_seq{1}) == cold_messages - 30);
   for (const uint64_t n : {1U, 101U, 1501U}) {
@@ -145,7 +172,7 @@ TEST_CASE("cold storage: counts, limits and carried messages need no cold store"
 }
 
 TEST_CASE("cold storage: a purge removes a run with few changes", "[cold]") {
-  two_objects s;
+  cold_objects s;
   purge_request request;
   request.filter = "c";
   size_t steps = 0;

@@ -215,13 +215,17 @@ struct cold_pair {
     copy_cold_state();
   }
   void transfer(uint64_t turns_between) {
+    transfer_beside([&] { lead(pick(turns_between + 1)); });
+  }
+  /// The leader does `work` after the snapshot, and after each slice.
+  void transfer_beside(const std::function<void()>& work) {
     const uint64_t at = entries.size();
     const stream_seq last = led().totals().last;
     const std::string snapshot = leader.files->snapshot();
     auto cold = format::find_cold_range(snapshot);
-    lead(pick(turns_between + 1));
+    work();
     get_cold_part(cold);
-    for (stream_seq from{1}; from <= last; lead(pick(turns_between + 1))) {
+    for (stream_seq from{1}; from <= last; work()) {
       const stream_seq theirs = follower.store->totals().last;
       result<transfer_slice> slice = transfer_slice{};
       offline([&] {
@@ -405,6 +409,23 @@ TEST_CASE("cold replica: a transfer copies no cold body while the leader goes on
   require_paths(paths, seeds, {"rewrite", "overtaken", "replay"});
 }
 
+TEST_CASE_METHOD(tiered_follower, "cold replica: a transfer ends within a row that has gone since",
+                 "[cold]") {
+  append(20);
+  end_entry();
+  transfer_beside([&] {
+    if (led().totals().last > stream_seq{220}) return;
+    append(60);
+    end_entry();
+    offload(150, 0);
+    REQUIRE(led().cold_end() == stream_seq{241});
+    insist([&] { return led().remove_before(stream_seq{250}).needs_read; });
+    end_entry();
+  });
+  compare_bodies();
+  CHECK(follower.store->totals().first == stream_seq{250});
+}
+
 TEST_CASE_METHOD(tiered_follower, "cold replica: a row with other messages drops nothing",
                  "[cold]") {
   REQUIRE(follower.store->remove(stream_seq{100}, led().read(stream_seq{100})->subject));
@@ -476,6 +497,18 @@ TEST_CASE_METHOD(tiered_follower, "cold replica: mending keeps the cold messages
   follower.options.synced = {};
   reopen();
   CHECK(digest_of(*follower.store) == reached);
+  compare_bodies();
+}
+
+TEST_CASE_METHOD(tiered_follower, "cold replica: the removal of rows comes with the cold mark",
+                 "[cold]") {
+  insist([&] { return led().remove_before(stream_seq{100}).needs_read; });
+  end_entry();
+  const sequence_range some{stream_seq{1}, 75};
+  const std::string bytes = read_patch(led(), some, patch_content::removals, {})->slice.bytes;
+  REQUIRE(check_patch(bytes, some, patch_content::removals));
+  CHECK(format::find_cold_range(bytes).value().mark == leader.files->cold_mark());
+  require_success(follower.apply_slice(bytes));
   compare_bodies();
 }
 

@@ -5,9 +5,10 @@ import json
 import os
 import pathlib
 import subprocess
+import time
 from typing import Any
 
-from harness.backup import restore, snapshot
+from harness.backup import archive_v2, entry, restore, s2, snapshot
 from harness.cold_case import SECOND, TIERED, ColdCase, body_of
 from harness.consumers import Reader
 from harness.jetstream import Asker, header
@@ -138,6 +139,19 @@ class OneStream(ColdCase):
         wait_until(lambda: self.c.state("S")["messages"] == 0, "max_age")
         wait_until(lambda: not self.lists(), "the removal of the lists")
         self.assertEqual(self.c.call("INFO")["storage"], 0)
+
+    def test_a_lower_max_age_cuts_an_object_that_spans_years(self) -> None:
+        self.boot()
+        day, now = 86_400 * SECOND, time.time_ns()
+        ages = [300] * 4 + [50] * 6 + [300] * 20 + [1] * 10  # a restore's times may fall
+        messages = (entry("S.1", body_of(seq), seq, now - age * day) for seq, age in enumerate(ages, 1))
+        self.assertNotIn("error", restore(Asker(self, self.node), self.config_of(metadata={}), s2(archive_v2(*messages, last_seq=40))))
+        self.c.call("STREAM.UPDATE.S", **self.config_of())
+        self.await_cold(1)
+        for days, first in (100, 5), (10, 31):
+            self.c.call("STREAM.UPDATE.S", **self.config_of(max_age=days * day))
+            wait_until(lambda first=first: self.c.state("S")["first_seq"] >= first, "max_age")
+            self.assertEqual(self.replay(), list(range(first, 41)))
 
     def test_a_damaged_object_stops_its_readers_and_no_other(self) -> None:
         self.boot()

@@ -34,6 +34,7 @@ claim_verdict judge_claims(const claim_state& state, const claim_listing& found,
 }
 
 void claim_core::set_term(std::uint64_t term, nanos now) {
+  if (term == 0) write_failure_.clear();
   if (std::exchange(term_, term) == term) return;
   claim_at_ = now;
   counts_at_ = now + rules_.hour;
@@ -133,9 +134,8 @@ result<void> claim_core::plan_take_over(const claim_state& state, const claim_li
 
 void claim_core::plan_deletion(const claim_state& state, std::uint64_t random) {
   std::vector<left_prefix> due;
-  // The first claim after a deletion may come at once, so it does not count.
   for (const left_prefix& one : state.left)
-    if (state.owner.counted > one.claim + rules_.claims_to_wait) due.push_back(one);
+    if (state.owner.counted >= due_count(one.claim, rules_.claims_to_wait)) due.push_back(one);
   if (due.empty()) return;
   const left_prefix& one = due[random % due.size()]; // one that keeps failing blocks no other
   if (one.stage == prefix_stage::left)
@@ -146,6 +146,8 @@ void claim_core::plan_deletion(const claim_state& state, std::uint64_t random) {
 
 void claim_core::on_done(const result<void>& how, nanos now) {
   is_busy_ = false;
+  if (!steps_.empty() && std::holds_alternative<write>(steps_.front()))
+    write_failure_ = how ? "" : how.error().context;
   const auto* const edit = steps_.empty() ? nullptr : std::get_if<claim_edit>(&steps_.front());
   if (const auto* done = edit != nullptr ? std::get_if<claim_written>(edit) : nullptr) {
     // Also after a failure, since the edit may have been committed.
@@ -165,6 +167,35 @@ void claim_core::on_done(const result<void>& how, nanos now) {
   if (!std::exchange(is_taking_over_, false)) return;
   wanted_take_over_.reset();
   outcome_ = how;
+}
+
+cold_claims::report claim_core::report(cold_claims::report last, const claim_domain& domain,
+                                       const claim_state_ptr& state) const {
+  using enum claim_standing;
+  cold_claims::report out = std::move(last);
+  if (std::exchange(out.state, state) != state && state) {
+    const auto secret = open_secret(state->owner, rules_.keys);
+    out.now.key = secret && !secret->empty()
+                      ? std::make_shared<storage::data_key>(*secret, storage::cipher_kind::chacha)
+                      : nullptr;
+    out.now.counted = state->owner.counted;
+  }
+  // A node with a key writes nothing in plain, and one without it nothing beside sealed objects.
+  const bool has_right_key = state && (out.now.key != nullptr) == !rules_.keys.key.empty()
+                             && (out.now.key || state->owner.sealed_secret.empty());
+  const bool is_current = domain.is_single || domain.is_current;
+  out.now.to_wait = rules_.claims_to_wait;
+  out.now.may_write = verdict_.is_found() && has_right_key && !rules_.is_read_only;
+  out.now.may_order = out.now.may_write && is_current;
+  out.missing_claim = verdict_.standing == missing ? verdict_.reason : "";
+  if (domain.has_low_level && !domain.is_single)
+    out.missing_claim = "the cluster's protocol level is below 3: run `troupe cluster upgrade`";
+  // A node that is cut off from its cluster cannot tell a foreign claim from a new one.
+  const bool can_tell = is_current || !out.foreign_claim.empty();
+  out.foreign_claim = verdict_.standing == shared && can_tell ? verdict_.reason : "";
+  if (out.foreign_claim.empty() && !write_failure_.empty())
+    out.foreign_claim = "it cannot write its claim: " + write_failure_;
+  return out;
 }
 
 } // namespace troupe::jetstream

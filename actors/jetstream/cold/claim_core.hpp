@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "actors/jetstream/cold/claim_format.hpp"
+#include "actors/jetstream/cold/cold_claims.hpp"
 
 namespace troupe::jetstream {
 
@@ -89,6 +90,9 @@ public:
   /// Returns the verdict. A bad one needs two listings in a row, since a listing may miss a claim
   /// that is just being replaced, or show one that this node's catalog is about to get.
   const claim_verdict& verdict() const { return verdict_; }
+  /// Returns what the node may do now, and why not. `last` is the report before.
+  cold_claims::report report(cold_claims::report last, const claim_domain& domain,
+                             const claim_state_ptr& state) const;
   /// Returns, once, how a take-over has ended.
   std::optional<result<void>> take_outcome() { return std::exchange(outcome_, std::nullopt); }
 
@@ -108,6 +112,7 @@ private:
   bool is_busy_ = false, is_taking_over_ = false;
   std::optional<bool> wanted_take_over_; // its `has_objects`
   std::optional<result<void>> outcome_;
+  std::string write_failure_; // of this leader's last claim
   std::uint64_t term_ = 0;
   unsigned setbacks_ = 0; // in a row
   nanos look_at_ = nanos::min(), claim_at_{}, counts_at_{}, delete_at_ = nanos::min();

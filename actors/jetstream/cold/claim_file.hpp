@@ -15,8 +15,6 @@
 
 namespace troupe::jetstream {
 
-using claim_state_ptr = std::shared_ptr<const claim_state>;
-
 class claim_file {
 public:
   /// Reads the file, and keeps the prefixes of the store's streams. A damaged file counts as empty.

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 #include <vector>
@@ -22,6 +23,12 @@ struct claim_owner {
   bool operator==(const claim_owner&) const = default;
 };
 void fields(auto& io, claim_owner& x) { io(x.id, x.sealed_secret, x.counted); }
+
+/// Returns the count of claims at which an order with the count `ordered` is carried out. The first
+/// claim after an order may come at once, so it does not count.
+constexpr std::uint64_t due_count(std::uint64_t ordered, std::uint64_t claims_to_wait) {
+  return ordered + claims_to_wait + 1;
+}
 
 enum class prefix_stage : std::uint8_t {
   left,     // its stream is gone, and its objects wait for `delete_after`
@@ -76,5 +83,16 @@ struct claim_state {
   void apply(const claim_edit& edit);
 };
 void fields(auto& io, claim_state& x) { io(x.owner, x.announced, x.written, x.left); }
+using claim_state_ptr = std::shared_ptr<const claim_state>;
+
+/// Where the node stands in its cluster. The meta actor sends each change.
+struct claim_domain {
+  bool is_single = false;  // the node's own file has the state
+  claim_state_ptr state{}; // of the catalog; null until that has been current, and has level 3
+  bool is_current = false; // still
+  bool has_low_level = false;
+  std::uint64_t term = 0; // in which this node leads, or 0
+  bool operator==(const claim_domain&) const = default;
+};
 
 } // namespace troupe::jetstream

@@ -98,8 +98,6 @@ private:
   claim_reply taking_over_;
   std::string last_refusal_; // these two as the log has them
   claim_standing logged_standing_ = claim_standing::unknown;
-  bool is_writing_ = false;   // the present step is the PUT of a claim
-  std::string write_failure_; // of the last one
   nanos restart_at_{}, send_file_at_{};
 };
 
@@ -189,7 +187,6 @@ void cold_actor::begin(claim_core::step step) {
   claim_reply reply = [self = self_, number = report_.restarts, listing](result<void> how) {
     self(claim_step_done{number, std::move(how), listing});
   };
-  is_writing_ = std::holds_alternative<claim_core::write>(step);
   if (auto* edit = std::get_if<claim_edit>(&step)) return commit(std::move(*edit), reply);
   const auto job = [store = setup_.tools->store, known = state(), listing,
                     step = std::move(step)]() -> result<void> {
@@ -205,7 +202,6 @@ void cold_actor::begin(claim_core::step step) {
 void cold_actor::end(const claim_step_done& done) {
   if (!core_ || done.run != report_.restarts) return;
   const claim_state_ptr known = state();
-  if (is_writing_) write_failure_ = done.how ? "" : done.how.error().context;
   if (!done.how && done.how.error().context != last_refusal_) {
     last_refusal_ = done.how.error().context;
     log::warn("Cold storage: the work on claims is tried again: {}", last_refusal_);
@@ -231,30 +227,7 @@ void cold_actor::send_file() {
 
 void cold_actor::publish() {
   const claim_verdict& verdict = core_->verdict();
-  cold_claims::report next = report_;
-  next.state = state();
-  if (next.state && next.state != report_.state) {
-    const auto secret = open_secret(next.state->owner, rules_.keys);
-    next.now.key = secret && !secret->empty()
-                       ? std::make_shared<storage::data_key>(*secret, storage::cipher_kind::chacha)
-                       : nullptr;
-    next.now.counted = next.state->owner.counted;
-  }
-  // A node with a key writes nothing in plain, and one without it nothing beside sealed objects.
-  const bool has_right_key = next.state && (next.now.key != nullptr) == !rules_.keys.key.empty()
-                             && (next.now.key || next.state->owner.sealed_secret.empty());
-  next.now.to_wait = rules_.claims_to_wait;
-  next.now.may_write = verdict.is_found() && has_right_key && !rules_.is_read_only;
-  next.now.may_order = next.now.may_write && (domain_.is_single || domain_.is_current);
-  next.missing_claim = verdict.standing == claim_standing::missing ? verdict.reason : "";
-  if (domain_.has_low_level && !domain_.is_single)
-    next.missing_claim = "the cluster's protocol level is below 3: run `troupe cluster upgrade`";
-  // A node that is cut off from its cluster cannot tell a foreign claim from a new one.
-  const bool can_tell = domain_.is_single || domain_.is_current || !report_.foreign_claim.empty();
-  next.foreign_claim = verdict.standing == claim_standing::shared && can_tell ? verdict.reason : "";
-  if (!domain_.is_single && domain_.term == 0) write_failure_.clear();
-  if (next.foreign_claim.empty() && !write_failure_.empty())
-    next.foreign_claim = "it cannot write its claim: " + write_failure_;
+  cold_claims::report next = core_->report(report_, domain_, state());
   if (!next.missing_claim.empty() && next.missing_claim != report_.missing_claim)
     log::error("Cold storage: this server writes nothing: {}", next.missing_claim);
   else if (!next.foreign_claim.empty() && report_.foreign_claim.empty())

@@ -24,16 +24,6 @@ struct cold_tools;
 struct claim_listing;
 using claim_reply = std::function<void(result<void>)>;
 
-/// Where the node stands in its cluster. The meta actor sends each change.
-struct claim_domain {
-  bool is_single = false;  // the node's own file has the state
-  claim_state_ptr state{}; // of the catalog; null until that has been current, and has level 3
-  bool is_current = false; // still
-  bool has_low_level = false;
-  std::uint64_t term = 0; // in which this node leads, or 0
-  bool operator==(const claim_domain&) const = default;
-};
-
 /// Asks to commit an edit. The cold actor takes it to its file or to the meta actor, and that to
 /// the meta leader, which refuses to keep a prefix if a stream has that id.
 struct propose_claim_edit {

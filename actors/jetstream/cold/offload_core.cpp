@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/jetstream/cold/claim_state.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -27,9 +29,9 @@ std::optional<offload_core::step> plan_orders(const offload_view& view) {
 
 std::optional<offload_core::step> plan_deletion(const offload_view& view) {
   offload_core::deletion next;
-  // The first claim after an order may come at once, so it does not count.
   for (const auto& [name, one] : *view.orders)
-    if (view.claims > one.claim + view.claims_to_wait && next.names.size() < max_orders_of_step)
+    if (view.claims >= due_count(one.claim, view.claims_to_wait)
+        && next.names.size() < max_orders_of_step)
       next.names.push_back(name);
   return next.names.empty() ? std::nullopt : std::optional<offload_core::step>{std::move(next)};
 }

@@ -67,6 +67,11 @@ struct offload_rules {
   storage::object_limits limits() const;
   /// Returns the time of the newest message that may be due by its age.
   std::optional<std::int64_t> aged_until(std::int64_t wall) const;
+  /// Returns whether a cold segment whose first message has this time cannot wait for its last one
+  /// to expire, since it is from before a lower `max_age`.
+  bool outlasts_max_age(std::int64_t first_time, std::int64_t wall) const {
+    return max_age > 0 && wall > first_time && wall - first_time - max_age > max_age / 10;
+  }
   /// Returns the backlog at which an upload begins. A small `local_bytes` lowers it, so that the
   /// stream stays within what it has reserved.
   std::uint64_t least_upload() const;

@@ -53,6 +53,7 @@ stream_offloader::~stream_offloader() { tools_.board.erase(this); }
 
 void stream_offloader::on_change() {
   core_.set_rules(offload_rules_of(s_.core.config(), tools_.setup));
+  old_until_ = {};
   look_at_ = {};
 }
 
@@ -82,15 +83,62 @@ std::string stream_offloader::claim_obstacle(const cold_claims::view& claims) co
          "`cold_storage`";
 }
 
+void stream_offloader::read_and_look(stream_seq missing, bool& is_reading) {
+  if (std::exchange(is_reading, true)) return;
+  s_.turns.read_elsewhere(store(), missing, [this, &is_reading, life = std::weak_ptr(life_)] {
+    if (life.expired()) return;
+    is_reading = false;
+    look_at_ = {};
+  });
+}
+
+/// Rows change only by this object's steps, and with the removal of their messages.
+const stream_offloader::row_survey& stream_offloader::survey_rows() {
+  const auto all = store().cold_segments();
+  const std::uint64_t messages = store().cold_totals().messages;
+  if (survey_ && survey_->messages == messages && survey_->objects == all.size()) return *survey_;
+  survey_ = row_survey{messages, all.size()};
+  for (const auto& in : all) {
+    const storage::cold_row& row = in->cold->object->row();
+    survey_->object_bytes += row.size;
+    const bool is_half_removed = 2 * in->bytes <= in->record_bytes;
+    if (is_half_removed || in->cold->has_erasure)
+      survey_->worn.push_back(
+          {row.number, row.name, in->messages == 0, is_half_removed, in->cold->has_erasure});
+  }
+  return *survey_;
+}
+
+/// It is no part of the stream's expiry, which must not wait for the cold store.
+void stream_offloader::cut_expired(std::int64_t wall) {
+  const auto all = store().cold_segments();
+  if (all.empty() || is_reading_cold_ || !s_.core.clock().is_trusted()) return;
+  const storage::segment& first = *all.front();
+  const std::int64_t young_from = wall - core_.rules().max_age + 1;
+  if (!core_.rules().outlasts_max_age(first.cold->first_time, wall) || first.last_time < young_from)
+    return;
+  // Times may fall, as after a restore, so only a walk finds the first young message.
+  const stream_seq end = first.gaps->end();
+  for (step_budget budget; (old_until_ = store().next_live(old_until_)) < end; ++old_until_) {
+    if (!budget) {
+      look_at_ = {};
+      return;
+    }
+    const auto message = store().read(old_until_);
+    if (would_wait(message)) return read_and_look(old_until_, is_reading_cold_);
+    if (!message || message->time >= young_from) break;
+    budget.spend(message);
+  }
+  const auto missing = store().remove_before(std::min(old_until_, end)).needs_read;
+  if (missing) read_and_look(*missing, is_reading_cold_);
+  else s_.core.note_removals();
+}
+
 void stream_offloader::look(std::int64_t wall) {
   look_at_ = now() + std::min<nanos>(cold_look_interval, tools_.setup.hour / 8);
+  cut_expired(wall);
   auto [view, missing] = view_local_messages(store(), core_.rules(), wall);
-  if (missing && !std::exchange(is_reading_, true))
-    s_.turns.read_elsewhere(store(), *missing, [this, life = std::weak_ptr(life_)] {
-      if (life.expired()) return;
-      is_reading_ = false;
-      look_at_ = {};
-    });
+  if (missing) read_and_look(*missing, is_reading_local_);
   observe::cold_stream_snapshot figures{.account = stream().account,
                                         .stream = stream().config.name,
                                         .is_leader = true,
@@ -99,25 +147,18 @@ void stream_offloader::look(std::int64_t wall) {
                                         .cold_messages = store().cold_totals().messages,
                                         .unused_objects = store().cold_orders().size(),
                                         .backlog_bytes = core_.rules().backlog(view)};
-  std::vector<offload_view::worn_row> worn;
-  for (const auto& in : store().cold_segments()) {
-    const storage::cold_row& row = in->cold->object->row();
-    ++figures.objects;
-    figures.object_bytes += row.size;
-    const bool is_half_removed = 2 * in->bytes <= in->record_bytes;
-    if (is_half_removed || in->cold->has_erasure)
-      worn.push_back(
-          {row.number, row.name, in->messages == 0, is_half_removed, in->cold->has_erasure});
-  }
+  const row_survey& rows = survey_rows();
+  figures.objects = rows.objects;
+  figures.object_bytes = rows.object_bytes;
   const cold_claims::view claims = tools_.claims.get();
   const std::string of_claims = claim_obstacle(claims);
   const std::string of_share = share_obstacle(tools_, figures.account);
-  if (figures.backlog_bytes > 0 || !worn.empty())
+  if (figures.backlog_bytes > 0 || !rows.worn.empty())
     figures.upload_obstacle = !of_claims.empty()  ? of_claims
                               : !of_share.empty() ? of_share
                                                   : failure_;
   tools_.board.set(this, std::move(figures));
-  view.worn_rows = worn;
+  view.worn_rows = rows.worn;
   view.orders = &store().cold_orders();
   view.may_write = of_claims.empty() && s_.core.clock().is_trusted();
   view.has_share = of_share.empty();
@@ -302,6 +343,7 @@ void stream_offloader::end_step(const result<void>& how) {
   if (is_failed_upload) failure_ = how.error().context;
   snapshot_.reset();
   upload_.reset();
+  survey_.reset();
   core_.on_done(static_cast<bool>(how), now().count(), random_seed());
   look_at_ = {};
 }

@@ -49,7 +49,18 @@ private:
   using call = std::function<void()>;
   struct upload_state;
 
+  /// What only a walk over all cold segments tells.
+  struct row_survey {
+    std::uint64_t messages = 0, objects = 0, object_bytes = 0;
+    std::vector<offload_view::worn_row> worn{};
+  };
+
   void look(std::int64_t wall);
+  const row_survey& survey_rows();
+  /// Removes the expired part of the first cold segment, if that outlasts `max_age`.
+  void cut_expired(std::int64_t wall);
+  /// Prefetches, and then looks again. `is_reading` is set meanwhile.
+  void read_and_look(stream_seq missing, bool& is_reading);
   /// Returns why this node may not change the cold store; empty if it may.
   std::string claim_obstacle(const cold_claims::view& claims) const;
   void check_listing();
@@ -90,7 +101,9 @@ private:
   std::optional<storage::store_snapshot> snapshot_;
   std::optional<cold_inquiry> inquiry_;
   std::string failure_; // of the last upload
-  bool is_reading_ = false;
+  std::optional<row_survey> survey_;
+  stream_seq old_until_{}; // cut_expired() has found no young message before it
+  bool is_reading_local_ = false, is_reading_cold_ = false;
 };
 
 } // namespace troupe::jetstream

@@ -192,7 +192,7 @@ result<std::string> cold_command::check_prefix(std::uint64_t id, const named_str
     const left_prefix* const left = find_left(id);
     if (left == nullptr)
       return out + "of no stream; `troupe cold recover` brings back " + name + '\n';
-    const std::uint64_t due = left->claim + claims_.now.to_wait + 1;
+    const std::uint64_t due = due_count(left->claim, claims_.now.to_wait);
     return out
            + fmt::format("of the deleted stream {}; they go in {} hours at the earliest\n", name,
                          due - std::min(due, claims_.now.counted + 1));

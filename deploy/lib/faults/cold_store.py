@@ -23,8 +23,8 @@ def refusal(status: int, code: str) -> Answer:
 
 
 class ColdStore:
-    def __init__(self) -> None:
-        self.folder = tempfile.TemporaryDirectory(prefix="troupe-cold-")
+    def __init__(self, parent: str | None = None) -> None:
+        self.folder = tempfile.TemporaryDirectory(prefix="troupe-cold-", dir=parent)
         self.lock = threading.Lock()  # for the members below, and the files
         self.sizes: dict[str, int] = {}  # by key
         self.cut_off: set[str] = set()  # nodes

@@ -41,7 +41,7 @@ var (
 		"get": get, "consumer": createConsumer, "visit": visit, "fetch": fetch, "work": work, "drain": drain,
 		"bucket": createBucket, "watch": watch, "put": put, "keys": keys, "ordered": ordered,
 		"put-objects": putObjects, "get-objects": getObjects, "repeats": repeats, "drained": countDrained,
-		"step-down": stepDown, "keep-publishing": keepPublishing, "stop-publishing": stopPublishing,
+		"step-down": stepDown, "keep-publishing": keepPublishing, "stop-publishing": stopPublishing, "randomize": randomize,
 	}
 	conns []*nats.Conn
 	js    jetstream.JetStream // of the first connection

@@ -26,6 +26,12 @@ var text = sync.OnceValue(func() []byte {
 	return all
 })
 
+// randomize replaces the letters by random bytes, which no compression makes smaller.
+func randomize(step) any {
+	must(rand.NewChaCha8([32]byte{}).Read(text()))
+	return nil
+}
+
 // letters returns a payload from anywhere in text, which repeats only beyond its size.
 func letters(size int) []byte {
 	if size >= len(text()) {
