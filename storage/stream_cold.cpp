@@ -33,7 +33,8 @@ stream_seq stream_store::coolable_end() const {
 attempt<uint64_t> stream_store::local_bytes_until(int64_t time) const {
   uint64_t bytes = 0;
   // Counting messages that are not synced yet would start the upload of a short object.
-  const stream_seq limit = coolable_end();
+  const stream_seq synced = coolable_end();
+  const stream_seq limit = synced < index_.last_live() ? synced : index_.marks.next;
   for (auto at = index_.first_local(); at != index_.segments.end(); ++at) {
     const segment& in = **at;
     if (in.messages == 0) continue;

@@ -117,7 +117,10 @@ TEST_CASE("cold storage: only synced messages count towards an upload", "[cold]"
   append();
   CHECK(s.store->local_bytes_until(1'000'000).value() / 10'000 == 10);
   REQUIRE(s.store->commit_here());
-  CHECK(s.store->local_bytes_until(1'000'000).value() / 10'000 == 20);
+  CHECK(s.store->local_bytes_until(1'000'000).value() == s.store->local_bytes());
+  s.store->skip(10'000, 1'000'000);
+  REQUIRE(s.store->commit_here());
+  CHECK(s.store->local_bytes_until(1'000'000).value() == s.store->local_bytes());
 }
 
 TEST_CASE("cold storage: readers get on with a cache that is smaller than their ranges", "[cold]") {

@@ -23,8 +23,7 @@ class Status(ColdCase):
         self.boot()
         self.create(name)
         self.fill(name)
-        last = self.c.state(name)["bytes"] // 7000  # it stays local, and so is no backlog
-        wait_until(lambda: (now := self.figures())["objects"] == 3 and now["backlog_bytes"] == now["local_bytes"] - last, "the uploads")
+        wait_until(lambda: (now := self.figures())["objects"] == 3 and now["backlog_bytes"] == now["local_bytes"], "the uploads")
         return self.figures()
 
     def test_all_pages_agree_with_the_stream_and_the_folder(self) -> None:
