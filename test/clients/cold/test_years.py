@@ -142,7 +142,8 @@ class Years(ReplicaCase):
         self.minio, self.begun = self.enterContext(Minio()), time.monotonic()
         self.disks: dict[Node, subprocess.Popen[bytes]] = {}
         self.sent, self.acked, self.in_doubt, self.refusals = 0, {}, set(), collections.Counter()
-        nodes = self.plan([f"jetstream {{ {self.minio.block(more=f'memory: {memory}')} }}"] * 3)
+        # The harness's own clients answer no PING between their requests, which are minutes apart.
+        nodes = self.plan([f"ping_interval: 7200\njetstream {{ {self.minio.block(more=f'memory: {memory}')} }}"] * 3)
         for node in nodes:
             self.give_disk(node, disk)
         self.cluster.start()
