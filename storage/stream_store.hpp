@@ -325,7 +325,7 @@ public:
   std::ranges::subrange<std::deque<std::shared_ptr<segment>>::const_iterator> cold_segments() const;
   /// Returns how far the boundary may move: over synced messages, but not over the last one.
   stream_seq coolable_end() const;
-  /// Estimates the bytes of the synced local messages up to a time; at a miss too few. O(segments).
+  /// Estimates the bytes of synced local messages up to a time; too few at a miss. O(local files).
   attempt<uint64_t> local_bytes_until(int64_t time) const;
   /// Returns the highest number that a row has had.
   uint64_t last_cold_row() const { return cold_ledger_.last_row(); }

@@ -182,7 +182,7 @@ result<cold_range_ptr> cold_object::range_with(size_t chunk, size_t last, wait_m
     access_->run_ahead([self = shared_from_this(), from = range->end - first_chunk_unit] {
       self->read_ahead(from, ranges_ahead * self->access_->max_range_bytes);
     });
-  // Those ranges reach through the next object, and all in the one after wait for its directory.
+  // Those ranges cover the next object. Prefetch the directory of the object after it.
   access_->run_ahead([self = shared_from_this()] {
     const auto behind = [](cold_object& one) {
       const std::lock_guard lock(one.mutex_);

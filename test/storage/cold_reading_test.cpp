@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint64_t cold_messages = 3000;
 
-/// Two objects of 1.5 MB. Each hundredth message has a subject that its row carries.
+/// Objects of 1.5 MB. Each hundredth message has a subject that its row carries.
 struct cold_objects {
   explicit cold_objects(size_t cache_bytes = 8 << 20, uint64_t rows = 2)
       : cache(std::make_shared<range_cache>(cache_bytes)) {

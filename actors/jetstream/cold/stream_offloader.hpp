@@ -49,7 +49,7 @@ private:
   using call = std::function<void()>;
   struct upload_state;
 
-  /// What only a walk over all cold segments tells.
+  /// Totals and worn rows of the cold segments, cached between looks.
   struct row_survey {
     std::uint64_t messages = 0, objects = 0, object_bytes = 0;
     std::vector<offload_view::worn_row> worn{};
