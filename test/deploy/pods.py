@@ -51,6 +51,9 @@ class Pod:
         else:
             self.file("/image").mkdir(parents=True)
             self.file("/image/nats-server").symlink_to("troupe")
+            runtime = Path(server_binary()).resolve().with_name("gcc_runtime")  # a build's server finds it beside itself
+            if runtime.is_dir():
+                shutil.copytree(runtime, self.file("/image/gcc_runtime"))
         for path in ("/dev", os.path.dirname(CONFIG_FILE)):
             self.file(path).mkdir(parents=True, exist_ok=True)
         self.file("/etc/nsswitch.conf").write_text("hosts: files\n")

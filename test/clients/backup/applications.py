@@ -15,7 +15,8 @@ from paho.mqtt import client as paho
 
 
 class Site(NamedTuple):
-    js: JetStreamContext
+    js: JetStreamContext  # gives up early, so that `insist` repeats a call
+    patient_js: JetStreamContext  # for calls that are made once: the judges share an event loop, and some compute for seconds
     mqtt_port: int
 
 
@@ -162,7 +163,8 @@ class Objects(Application):
         await insist(attempt)
 
     async def judge(self, site: Site, backup: Span) -> None:
-        store = await insist(site.js.object_store, "files")
+        await state_of(site.js, "OBJ_files")
+        store = await site.patient_js.object_store("files")
         found = {int(one.name) for one in await store.list(ignore_deletes=True)}
         states = [{n for n in range(1, count + 1, 2) if n + self.KEPT > count} for count in self.writes.instants(backup)]
         assert found in states, f"the objects {sorted(found)} are those of no instant in {self.writes.instants(backup)}"

@@ -32,7 +32,7 @@ class BusyCluster(ReplicaCase, unittest.IsolatedAsyncioTestCase):
         node = (await asyncio.to_thread(self.form, config + block("stream_replicas: 3")))[0]
         client = await nats.connect(f"127.0.0.1:{node.server.port}", allow_reconnect=False, error_cb=ignore, pending_size=0)
         self.addAsyncCleanup(client.close)
-        return Site(client.jetstream(timeout=2), mqtt_port(node.server))
+        return Site(client.jetstream(timeout=2), client.jetstream(timeout=PATIENCE), mqtt_port(node.server))
 
     async def begin_work(self, keys: int, config: str = ON) -> None:
         asyncio.get_running_loop().set_debug(False)
