@@ -83,6 +83,7 @@ class LoginProvider(Issuer):
         self.issuers = ('issuers { corp { url: "%s", audience: "%s", rules: [{claims: {"/groups": sre}, account: SHOP, roles: [ops]}] } }'
                         % (self.discovery["issuer"], habits.audience))
         self.monitoring = f'issuer: corp, client_id: "{CLIENT}"\n{habits.options}\n' + f'client_secret: "{SECRET}"\n' * bool(habits.secret_in)
+        habits.access_token(self)  # makes its RSA key now: that can take longer than the server waits for a token
 
     def answer(self, path: str) -> Answer:
         if path.startswith("/auth?"):
