@@ -28,7 +28,7 @@ endforeach()
 set_tests_properties(service.package PROPERTIES TIMEOUT 1200 COST ${TROUPE_LONG_TEST})
 set_tests_properties(service.alerts PROPERTIES TIMEOUT 600) # the rules wait for a minute
 set_tests_properties(service.docs PROPERTIES TIMEOUT 300) # one page after the other
-set_tests_properties(service.bench PROPERTIES TIMEOUT 300) # servers under valgrind
+set_tests_properties(service.bench PROPERTIES TIMEOUT 900) # servers under valgrind
 set_tests_properties(service.power_cuts PROPERTIES TIMEOUT 600) # eight cuts, and each replica is read after each
 
 troupe_select_tests()

@@ -65,6 +65,7 @@ set_tests_properties(wire.healthy_long PROPERTIES TIMEOUT 600 LABELS wire SKIP_R
 # These watch short timers, so each takes two of ctest's slots. They start first, or they would get them only at the end.
 set_tests_properties(wire.slow wire.ping wire.healthy PROPERTIES PROCESSORS 2 COST 2000)
 set_tests_properties(wire.ml_dsa PROPERTIES TIMEOUT 1800) # the first run builds its own nats-server
+set_tests_properties(wire.tokens_keycloak PROPERTIES TIMEOUT 1500) # Keycloak's start takes minutes of CPU
 set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})
 
 add_test(NAME soak.connections_10k

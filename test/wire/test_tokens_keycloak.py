@@ -46,7 +46,7 @@ class Keycloak(Provider):
         self.url = self.origin + "/realms/acme"
         self.launch([*ISOLATED, "bin/kc.sh", "start-dev", "--http-host=127.0.0.1", f"--http-port={self.port}", "--import-realm",
                      "--bootstrap-admin-client-id=admin", f"--bootstrap-admin-client-secret={SECRET}"],
-                    lambda: ask(self.url + DISCOVERY) and self.token("admin", "master"), deadline=400)
+                    lambda: ask(self.url + DISCOVERY) and self.token("admin", "master"), deadline=900)
 
     def token(self, client, realm="acme", kind="access_token"):
         form = {"grant_type": "client_credentials", "client_id": client, "client_secret": SECRET}
