@@ -2,7 +2,7 @@
 # drive a running node, the repository's rules and the fuzz corpora.
 #
 # Labels: unit, wire, clients, deploy, releases, soak, tidy, corpus, fuzz. `ctest -L unit` runs one kind.
-# `deploy/test --ci` leaves out the fuzzers and the label `thorough`, plain `deploy/test` also `broad`.
+# `deploy/test --ci` and `--sanitizers` leave out the fuzzers and the label `thorough`, plain `deploy/test` also `broad`.
 # A sanitizer build has the units and the wire tests; the address sanitizer's has the corpora and the
 # fuzzers too, the thread sanitizer's only what runs threads.
 include(selection.cmake)
@@ -88,6 +88,28 @@ function(troupe_unit_tests folder)
   endif()
 endfunction()
 
+find_package(Catch2 REQUIRED)
+include(Catch)
+# A name that ctest and Catch2 spell differently must fail, not run nothing; 3 does so by itself.
+if(Catch2_VERSION VERSION_LESS 3)
+  set(TROUPE_CATCH_ARGS --warn NoTests)
+endif()
+add_library(troupe_test_main STATIC main.cpp data_path.cpp)
+set_source_files_properties(data_path.cpp PROPERTIES COMPILE_DEFINITIONS TROUPE_TREE="${PROJECT_SOURCE_DIR}")
+target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
+target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
+target_compile_options(troupe_test_main PRIVATE ${TROUPE_TEST_OPTIONS})
+
+if(NOT TROUPE_SANITIZE MATCHES "thread")
+  troupe_unit_tests(protocol LINKS troupe_protocol)
+  troupe_unit_tests(storage LINKS troupe_storage)
+  troupe_unit_tests(config LINKS troupe_config)
+endif()
+if(NOT TROUPE_SERVER)
+  add_subdirectory(fuzz)
+  return()
+endif()
+
 # Builds the Go programs before the tests that use them: once, and outside of their time limits.
 find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 add_test(NAME ${TROUPE_TEST_PREFIX}wire.go_server_build
@@ -119,7 +141,7 @@ function(troupe_sanitized_wire_tests)
     get_filename_component(module ${path} NAME_WE)
     string(REPLACE "test_" "wire." name ${module})
     set(labels wire)
-    if(NOT name IN_LIST TROUPE_CI_${sanitizer})
+    if(NOT name IN_LIST TROUPE_SANITIZED_${sanitizer})
       list(APPEND labels thorough)
     endif()
     set(name ${TROUPE_TEST_PREFIX}${name})
@@ -157,18 +179,6 @@ target_link_libraries(troupe_next PRIVATE troupe_main troupe_http)
 target_link_options(troupe_next PRIVATE $<TARGET_PROPERTY:troupe,LINK_OPTIONS>)
 set_target_properties(troupe_next PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 
-find_package(Catch2 REQUIRED)
-include(Catch)
-# A name that ctest and Catch2 spell differently must fail, not run nothing; 3 does so by itself.
-if(Catch2_VERSION VERSION_LESS 3)
-  set(TROUPE_CATCH_ARGS --warn NoTests)
-endif()
-add_library(troupe_test_main STATIC main.cpp data_path.cpp)
-set_source_files_properties(data_path.cpp PROPERTIES COMPILE_DEFINITIONS TROUPE_TREE="${PROJECT_SOURCE_DIR}")
-target_link_libraries(troupe_test_main PUBLIC Catch2::Catch2)
-target_include_directories(troupe_test_main PUBLIC ${PROJECT_SOURCE_DIR})
-target_compile_options(troupe_test_main PRIVATE ${TROUPE_TEST_OPTIONS})
-
 # For wire.cold_s3 and wire.cold_seaweed.
 add_executable(s3_contract s3_contract.cpp)
 target_compile_options(s3_contract PRIVATE ${TROUPE_TEST_OPTIONS})
@@ -180,7 +190,6 @@ if(TROUPE_SANITIZE MATCHES "thread")
   troupe_sanitized_wire_tests()
   return()
 endif()
-troupe_unit_tests(protocol LINKS troupe_protocol)
 file(GLOB_RECURSE simulation CONFIGURE_DEPENDS sim/*.cpp)
 list(FILTER simulation EXCLUDE REGEX "_test.cpp$")
 troupe_unit_tests(sim WITH ${simulation} LINKS troupe_actors)
@@ -189,8 +198,6 @@ if(TROUPE_SANITIZE)
   set(seeds 20)
 endif()
 target_compile_definitions(test_sim PRIVATE TROUPE_SIM_SEEDS=${seeds})
-troupe_unit_tests(storage LINKS troupe_storage)
-troupe_unit_tests(config LINKS troupe_config)
 # Replaces the allocation functions, see its README.
 troupe_unit_tests(scarcity LINKS troupe_actors)
 target_sources(test_scarcity PRIVATE scarcity/failing_memory.cpp)

@@ -45,24 +45,24 @@ troupe_list(TROUPE_THOROUGH clients examples)
 troupe_list(TROUPE_THOROUGH deploy container)
 troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
 
-# CI under the address sanitizer: hostile input, links, stores, replicas, stops.
-troupe_list(TROUPE_CI_address wire
+# --sanitizers, under the address sanitizer: hostile input, links, stores, replicas, stops.
+troupe_list(TROUPE_SANITIZED_address wire
   parser headers line_words monitor_requests proxy_protocol websocket
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
   attacks store_files reload_links levels
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
   mqtt_store stop failures supervision lanes lanes_streams tokens own_consumers role_inboxes audit monitor_tickets drafts)
 
-# CI under the thread sanitizer: links, replicas, backups, MQTT takeovers, lanes.
-troupe_list(TROUPE_CI_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers tokens_oidc
+# --sanitizers, under the thread sanitizer: links, replicas, backups, MQTT takeovers, lanes.
+troupe_list(TROUPE_SANITIZED_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers tokens_oidc
   lanes lanes_streams)
 
 # These run once more with 16 reactors, as wire.reactors16.NAME: the shards then share their interest, and start on demand.
-# The second list does so under the thread sanitizer, in CI too.
+# The second list does so under the thread sanitizer, with --sanitizers too.
 set(TROUPE_REACTORS16 queue headers accounts jetstream consumers_push cluster_queues leaf_routing replicas mqtt_retained role_inboxes)
 set(TROUPE_REACTORS16_thread queue jetstream replica_log)
 troupe_list(TROUPE_QUICK wire many_reactors reactors16.queue reactors16.jetstream)
-troupe_list(TROUPE_CI_thread wire many_reactors)
+troupe_list(TROUPE_SANITIZED_thread wire many_reactors)
 
 # These need a free core. A relay ends after 25 ms without a message; the clients of a storm give up after 1 s.
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)
@@ -94,7 +94,7 @@ endfunction()
 # A renamed module must not drop out of a mode unnoticed.
 function(troupe_check_selection)
   get_property(known GLOBAL PROPERTY TROUPE_SELECTED)
-  set(unknown ${TROUPE_QUICK} ${TROUPE_THOROUGH} ${TROUPE_CI_address} ${TROUPE_CI_thread} ${TROUPE_SERIAL})
+  set(unknown ${TROUPE_QUICK} ${TROUPE_THOROUGH} ${TROUPE_SANITIZED_address} ${TROUPE_SANITIZED_thread} ${TROUPE_SERIAL})
   list(REMOVE_ITEM unknown ${known})
   if(unknown)
     message(FATAL_ERROR "test/selection.cmake names tests that do not exist: ${unknown}")

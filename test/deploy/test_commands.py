@@ -48,7 +48,8 @@ class Commands(unittest.TestCase):
         return lines
 
     def test_a_test_that_fails_only_at_its_first_run_fails_the_run(self) -> None:
-        for preset, *args in (("release",), ("dev", "--dev", "."), ("release", "--ci"), ("asan", "--ci"), ("tsan", "--ci"), ("tsan", "--all")):
+        for preset, *args in (("release",), ("dev", "--dev", "."), ("release", "--ci"), ("libraries", "--ci"),
+                              ("asan", "--sanitizers"), ("tsan", "--sanitizers"), ("tsan", "--all")):
             with self.subTest(preset=preset, args=args):
                 (self.tree / "build" / preset).mkdir(parents=True, exist_ok=True)
                 (self.tree / "build" / preset / "fails_once").touch()
