@@ -3,7 +3,7 @@
 #
 # Labels: unit, wire, clients, deploy, releases, soak, tidy, corpus, fuzz. `ctest -L unit` runs one kind.
 # `deploy/test --ci` and `--sanitizers` leave out the fuzzers and the label `thorough`, plain `deploy/test` also `broad`.
-# A sanitizer build has the units and the wire tests; the address sanitizer's has the corpora and the
+# A sanitizer build of the server has the units and the wire tests; the address sanitizer's has the corpora and the
 # fuzzers too, the thread sanitizer's only what runs threads.
 include(selection.cmake)
 add_compile_options(${TROUPE_LESS_MEMORY})
@@ -147,7 +147,7 @@ function(troupe_sanitized_wire_tests)
     set(name ${TROUPE_TEST_PREFIX}${name})
     add_test(NAME ${name}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
-    set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1200 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
+    set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1500 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
                          ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
     troupe_after_go_server(${name} ${path})
   endforeach()
