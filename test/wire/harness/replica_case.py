@@ -139,19 +139,23 @@ class ReplicaCase(StreamCase):
     def lead(self, node: Node, stream: str = "S") -> Caller:
         """Makes it the leader, so that answers come from its replica."""
         given_up = f" > {stream}' keeps its leader"  # its successor stalled for 1 s; the line asks to repeat the step-down
+        given_back = "since it has to reopen its files for an update"  # it counts as current before it has caught up
+
+        def setbacks(leader: Node) -> int:
+            return leader.server.log().count(given_up) + node.server.log().count(given_back)
 
         def has_lead() -> bool:
             self.await_current(stream)
             leader = self.leader(stream, node)
             if leader is node:
                 return True
-            before = leader.server.log().count(given_up)
+            before = setbacks(leader)
             answer = self.at(node).api(f"STREAM.LEADER.STEPDOWN.{stream}", {"placement": {"preferred": node.name}})
             self.assertNotIn("error", answer)
             try:
                 wait_until(lambda: self.leader(stream, node) is node, f"{node} to lead {stream}")
             except Timeout as late:
-                if leader.server.log().count(given_up) > before:
+                if setbacks(leader) > before:
                     print(f"repeated step-down: {node} has not taken {stream} over in time", file=sys.stderr)
                     return False
                 late.add_note("\n".join(f"{one}:\n{one.server.log()[-2500:]}" for one in self.others()))
