@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 4.4)
 project(troupe VERSION 0.3.0 LANGUAGES CXX)
 
 option(TROUPE_WERROR "Warn, and treat warnings as errors (CI)" OFF)
-option(TROUPE_SERVER "Build the server; OFF leaves protocol/, storage/, config/ and their tests" ON)
+option(TROUPE_SERVER "Build the server; OFF builds only protocol/, storage/, config/ and their tests" ON)
 option(TROUPE_TESTS "Build the tests" ON)
 option(TROUPE_BENCH "Build the load generator and the micro benchmarks" ON)
 option(TROUPE_FUZZ "Build the libFuzzer targets (clang)" OFF)

@@ -58,7 +58,7 @@ troupe_list(TROUPE_SANITIZED_thread wire link_actors topologies replica_log back
   lanes lanes_streams)
 
 # These run once more with 16 reactors, as wire.reactors16.NAME: the shards then share their interest, and start on demand.
-# The second list does so under the thread sanitizer, with --sanitizers too.
+# The second list does so under the thread sanitizer, in --sanitizers and --all.
 set(TROUPE_REACTORS16 queue headers accounts jetstream consumers_push cluster_queues leaf_routing replicas mqtt_retained role_inboxes)
 set(TROUPE_REACTORS16_thread queue jetstream replica_log)
 troupe_list(TROUPE_QUICK wire many_reactors reactors16.queue reactors16.jetstream)

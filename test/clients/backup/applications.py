@@ -163,7 +163,7 @@ class Objects(Application):
         await insist(attempt)
 
     async def judge(self, site: Site, backup: Span) -> None:
-        await state_of(site.js, "OBJ_files")
+        await state_of(site.js, "OBJ_files")  # waits for a leader
         store = await site.patient_js.object_store("files")
         found = {int(one.name) for one in await store.list(ignore_deletes=True)}
         states = [{n for n in range(1, count + 1, 2) if n + self.KEPT > count} for count in self.writes.instants(backup)]
