@@ -283,9 +283,9 @@ TEST_CASE("status: the longest turn has its actor's kind, and its name if that d
     return report->text;
   };
   CHECK_THAT(screen(R"({"kind": "stream", "name": "ORDERS"})"),
-             Catch::Contains(", by stream ORDERS\n"));
+             ContainsSubstring(", by stream ORDERS\n"));
   CHECK_THAT(screen(R"({"kind": "raft port", "name": "raft port"})"),
-             Catch::Contains(", by raft port\n"));
+             ContainsSubstring(", by raft port\n"));
 }
 
 TEST_CASE("status: tables have whole ML-DSA IDs, and cut other long names", "[http]") {

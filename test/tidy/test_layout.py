@@ -77,6 +77,12 @@ class Layout(Rules):
                   if re.search(r'[\\";]', name) or name[:1] in "~*-" or name[-1:] == "*"]
         self.none(unsafe, 'no \\ " ; in a test name, no ~ * - in front, no * at the end')
 
+    def test_tests_name_only_what_both_versions_of_catch2_have(self):
+        in_both = {"Catch::cerr", "Catch::Matchers::StartsWith", "Catch::Session"}
+        others = {f"{path}: {name}" for path in tree.sources(".cpp", ".hpp") if path != "test/catch.hpp"
+                  for name in re.findall(r"\bCatch(?:::\w+)+", tree.read(path)) if name not in in_both}
+        self.none(others, "Debian 12 has Catch2 2, Debian 13 has 3: take the name from test/catch.hpp, or list it here if both have it")
+
     def test_test_names_are_unique(self):
         seen, twice = {}, []
         for path in tree.sources(".cpp"):
