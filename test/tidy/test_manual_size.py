@@ -4,7 +4,6 @@ import unittest
 
 import tree
 from rules import Rules
-from test_parity import MOVED
 
 MAX_PAGES, MAX_WORDS, MAX_INTERNAL_WORDS = 38, 58_000, 32_000
 
@@ -15,7 +14,7 @@ def words(pages: list[str]) -> int:
 
 class Size(Rules):
     def setUp(self) -> None:
-        pages = {page.relative_to(tree.ROOT).as_posix() for page in tree.ROOT.glob("docs/**/*.md")} - MOVED.keys()
+        pages = {page.relative_to(tree.ROOT).as_posix() for page in tree.ROOT.glob("docs/**/*.md")}
         self.internal = [page for page in pages if page.startswith(("docs/internals/", "docs/architecture.md"))]
         self.users = sorted(pages - set(self.internal))
 

@@ -7,15 +7,6 @@ import unittest
 import tree
 from rules import Rules
 
-# The messages, alert rules and shipped files of earlier releases name these pages. Each forwards to the one beside it.
-MOVED = {f"docs/{old}.md": f"docs/{new}.md" for old, new in {
-    # 0.1.0; the last one specifies its stores
-    "cluster-tools": "guides/faults", "jetstream-faults": "guides/faults", "kubernetes": "guides/container",
-    "moving-from-nats-server": "guides/moving-from-nats-server", "regions": "guides/regions", "replicas": "guides/replicas",
-    "rolling-upgrade": "guides/rolling-upgrade", "systemd": "guides/install", "storage-format": "internals/storage-format",
-    # 0.2.0
-    "guides/cluster-tools": "guides/faults", "guides/jetstream-faults": "guides/faults", "guides/kubernetes": "guides/container",
-    "guides/systemd": "guides/install"}.items()}
 PARTS = ("docs/guides", "docs/reference", "docs/internals")
 
 
@@ -65,19 +56,7 @@ class Manual(Rules):
         self.assertIn("docs/README.md", dict(links("README.md")))
         listed = set(dict(links("docs/README.md") + links("docs/internals/README.md")))
         manual = {page.relative_to(tree.ROOT).as_posix() for page in tree.ROOT.glob("docs/**/*.md")}
-        self.none(manual - listed - MOVED.keys() - {"docs/README.md"}, "link it from docs/README.md or from docs/internals/README.md")
-
-    def test_pages_that_a_release_names_forward_to_their_new_place(self):
-        for page, place in MOVED.items():
-            with self.subTest(page):
-                self.assertEqual(len(tree.read(page).splitlines()), 3)
-                self.assertEqual(links(page)[0][0], place)
-                if page.endswith("/replicas.md"):
-                    self.assertIn("watching-it", anchors(page))
-
-    def test_nothing_refers_to_a_forwarding_page(self):
-        references = mentions() + [(page, *link) for page in pages() for link in links(page)]
-        self.none({f"{path}: {page}" for path, page, _ in references if page in MOVED}, "name the page's new place")
+        self.none(manual - listed - {"docs/README.md"}, "link it from docs/README.md or from docs/internals/README.md")
 
     def test_the_readme_repeats_only_rows_of_the_bench_page(self):
         self.none(set(first_table("README.md")) - set(first_table("bench/README.md")), "not among the first rows of bench/README.md")
