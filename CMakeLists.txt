@@ -1,7 +1,7 @@
 # Troupe: one library per folder, and the arrows between the folders. A folder links only what it may
 # include, so a call against the arrows fails here.
 cmake_minimum_required(VERSION 4.4)
-project(troupe VERSION 0.3.0 LANGUAGES CXX)
+project(troupe VERSION 0.4.0 LANGUAGES CXX)
 
 option(TROUPE_WERROR "Warn, and treat warnings as errors (CI)" OFF)
 option(TROUPE_SERVER "Build the server; OFF builds only protocol/, storage/, config/ and their tests" ON)

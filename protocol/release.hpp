@@ -15,10 +15,12 @@ namespace troupe {
 struct consumer_config;
 struct stream_config;
 
-inline constexpr std::string_view own_version = "0.3.0";
+inline constexpr std::string_view own_version = "0.4.0";
 
 using level_number = std::uint32_t;
 inline constexpr level_number first_level = 1;
+/// The lowest level at which this release serves a cluster. It still reads bytes of lower levels.
+inline constexpr level_number floor_level = 3;
 
 /// Behaviour that a node below its level would misread.
 struct level_feature {
