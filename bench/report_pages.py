@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from nodes import table_row
+from ratio import ratio_text, round_ratios
 from report_rows import DURABLE, GENERATOR, LATENCY, ROWS, SLOW, TOOL, Figures
 
 HEADINGS = {TOOL: "`nats bench`", DURABLE: "`nats bench`, equal durability", SLOW: "`nats bench`, slow syncs",
@@ -41,8 +42,7 @@ def lines_of(results: dict[str, Rounds]) -> Iterator[Line]:
         row = ROWS[name]
         for figure in row.compared:
             title = f"{row.title}, {PERCENTILES[figure]}" if len(row.compared) > 1 else row.title
-            ratios = [a[figure] / b[figure] if figure == "rate" else b[figure] / a[figure]
-                      for a, b in rounds if a.get(figure, 0) > 0 and b.get(figure, 0) > 0]
+            ratios = round_ratios(((a.get(figure, 0), b.get(figure, 0)) for a, b in rounds), figure == "rate")
             costs = [" / ".join(medians(rounds, cost)).replace("- / -", "") if figure == row.compared[0] else "" for cost in COSTS]
             yield Line(HEADINGS[row.group], title, medians(rounds, figure), ratios, costs)
 
@@ -53,8 +53,7 @@ def tables(lines: list[Line], names: list[str]) -> str:
         titles = [heading, *names, "times better (rounds)", *COSTS.values()]
         rows += [table_row(*titles), table_row(*["---"] * len(titles))]
         for line in group:
-            better = f"{statistics.median(line.ratios):.2f} ({min(line.ratios):.2f} to {max(line.ratios):.2f})" if line.ratios else "-"
-            rows.append(table_row(line.title, *line.medians, better, *line.costs))
+            rows.append(table_row(line.title, *line.medians, ratio_text(line.ratios), *line.costs))
         rows.append("")
     return "\n".join(rows)
 

@@ -34,6 +34,10 @@ class Pages(unittest.TestCase):
         lines = lines_of({"core": [[{"rate": 6}, {"rate": 2}]], "request": [[{"p50_us": 8}, {"p50_us": 2}]]})
         self.assertEqual([line.ratios for line in lines], [[3], [0.25]])
 
+    def test_the_ratio_is_the_median_of_the_rounds_ratios(self):
+        rounds = [[{"rate": a}, {"rate": b}] for a, b in ((100, 80), (200, 50), (150, 100))]
+        self.assertIn("| 150 /s | 80 /s | 1.50 (1.25 to 4.00) |", tables(list(lines_of({"core": rounds})), ["a", "b"]))
+
     def test_a_failed_run_gives_no_ratio(self):
         lines = list(lines_of({"core": [[{}, {"rate": 2000}]]}))
         self.assertIn("| - | 2,000 /s | - |", tables(lines, ["a", "b"]))
