@@ -26,8 +26,10 @@ def links(page):
             for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", re.sub(r"`[^`\n]*`", "", prose(page)))]
 
 
-def first_table(page):
-    return re.search(r"(^\|.*\n)+", prose(page), re.M)[0].splitlines()
+def figures(text):
+    """The cells of Troupe, of nats-server and of their ratio, in each row that has a number in all three."""
+    rows = (tuple(cell.strip() for cell in line.split("|")[2:5]) for line in text.splitlines() if line.startswith("|"))
+    return {row for row in rows if len(row) == 3 and all(re.search(r"\d", cell) for cell in row)}
 
 
 def pages():
@@ -59,7 +61,9 @@ class Manual(Rules):
         self.none(manual - listed - {"docs/README.md"}, "link it from docs/README.md or from docs/internals/README.md")
 
     def test_the_readme_repeats_only_rows_of_the_bench_page(self):
-        self.none(set(first_table("README.md")) - set(first_table("bench/README.md")), "not among the first rows of bench/README.md")
+        repeated = figures(prose("README.md").split("\n## Speed and memory\n")[1].split("\n## ")[0])
+        self.assertTrue(repeated)
+        self.none({" | ".join(row) for row in repeated - figures(prose("bench/README.md"))}, "no row of bench/README.md has these figures")
 
     def test_features_names_the_blocks_that_are_not_built(self):
         rows = re.findall(r"^\| `(\w+)`[^|]*\| map \|(.*) See \[\1\]", tree.read("docs/reference/configuration.md"), re.M)
