@@ -23,7 +23,6 @@ bool link_pacing::is_full(const socket_state& socket) const {
 
 void link_pacing::on_sent(const routing::message& m, int64_t bytes, const socket_state& socket,
                           nanos now) {
-  if (!flows_.empty()) flows_.on_sent(m.producer, m.subject, now);
   if (!socket.holds_nobody && socket_.gate().holds(socket.pending)) {
     if (is_hurried(m.hurry) && socket.pending > waiting_backlog)
       hurried_ = {hurried_.messages + 1, hurried_.bytes + bytes};
@@ -50,12 +49,7 @@ void link_pacing::on_signal(const pace_signal& signal, std::string_view account,
     peer_knows_names_ = true;
     return own_.on_asked(now);
   case renewal:
-    return flows_.renew(now);
-  case hold_flow:
-    if (!peer_knows_names_) flows_.hold(signal.number, now);
-    return;
-  case release_flow:
-    return flows_.release(signal.number);
+    return; // `on_heard` has renewed the holds
   case ask_for_interest:
     return; // the link's proxy answers it
   }
@@ -65,7 +59,6 @@ bool link_pacing::on_progress(const socket_state& socket, nanos now) {
   reported_ = {};
   own_.on_deadline(now);
   peers_.on_deadline(now);
-  flows_.on_deadline(now);
   if (socket.pending <= waiting_backlog) hurried_ = {};
   if (socket.holds_nobody) {
     socket_.release_all(terms(false)); // those from before a reload
@@ -116,13 +109,12 @@ bool link_pacing::is_fast_enough(const socket_state& socket, nanos now) {
 }
 
 nanos link_pacing::deadline() const {
-  return std::min({socket_.deadline(), own_.deadline(), peers_.deadline(), flows_.deadline()});
+  return std::min({socket_.deadline(), own_.deadline(), peers_.deadline()});
 }
 
 void link_pacing::release_all() {
   socket_.release_all(terms(false));
   own_.release_all();
-  flows_.release_all();
 }
 
 } // namespace troupe::links

@@ -12,7 +12,6 @@
 #include <optional>
 #include <string_view>
 
-#include "actors/links/flow_holds.hpp"
 #include "actors/links/named_publishers.hpp"
 #include "actors/links/peer_publishers.hpp"
 
@@ -37,8 +36,7 @@ public:
 
   /// `link`: not 0, and no other link's.
   link_pacing(pacing_port& port, uint32_t link)
-      : port_(port), link_(link), socket_(max_pending), own_(port, link), peers_(port),
-        flows_(port) {}
+      : port_(port), link_(link), socket_(max_pending), own_(port, link), peers_(port) {}
 
   named_publishers& own() { return own_; }
   peer_publishers& peers() { return peers_; }
@@ -46,7 +44,7 @@ public:
 
   /// The hot path's question: `on_sent` has nothing to do.
   bool is_idle(haste hurry, int64_t pending) const {
-    return hurry == haste::none && flows_.empty() && pending <= socket_.gate().quick_limit();
+    return hurry == haste::none && pending <= socket_.gate().quick_limit();
   }
   /// `m` has added `bytes` to the backlog. Call `on_progress` by the end of the turn.
   void on_sent(const routing::message& m, int64_t bytes, const socket_state& socket, nanos now);
@@ -77,7 +75,6 @@ private:
   reader_pacing socket_;
   named_publishers own_;
   peer_publishers peers_;
-  flow_holds flows_;
   std::optional<full_window> full_;
   traffic hurried_;                       // since the backlog has passed the mark
   config::slow_consumer_policy policy_{}; // as of the last look

@@ -32,12 +32,10 @@ void peer_publishers::on_notice(uint64_t number, pace_notice notice, nanos now) 
     if (const uint64_t account = number / publisher_name_bound; account < accounts_.size())
       port_.send_signal({pace_signal::kind::notice, name, haste::none, notice}, accounts_[account]);
   } else if (begins) {
-    ++flow_holds_;
-    ask_for_names(now); // first: a server that has names then ignores the flow
-    port_.send_signal({pace_signal::kind::hold_flow, name}, {});
-  } else if (ends && flow_holds_ > 0) {
-    --flow_holds_;
-    port_.send_signal({pace_signal::kind::release_flow, name}, {});
+    ++unnamed_holds_;
+    ask_for_names(now);
+  } else if (ends && unnamed_holds_ > 0) {
+    --unnamed_holds_;
   }
 }
 
@@ -50,7 +48,7 @@ void peer_publishers::ask_for_names(nanos now) {
 void peer_publishers::on_deadline(nanos now) {
   if (now < deadline()) return;
   renewed_at_ = now;
-  if (flow_holds_ > 0) ask_for_names(now);
+  if (unnamed_holds_ > 0) ask_for_names(now);
   port_.send_signal({pace_signal::kind::renewal}, {});
 }
 

@@ -1,8 +1,7 @@
 // The publishers of the other server as readers here know them, and the way back for notices.
 //
 // A message's publisher is its account and the name that came before it. Without a name it is the
-// flow of its subject: a hold on that asks the other server for names, and one that has none holds
-// the flow.
+// flow of its subject: a hold on that asks the other server for names.
 //
 // Pure: signals, notices and the time come in, signals go to the port.
 #pragma once
@@ -43,7 +42,7 @@ private:
   haste hurry_ = haste::none;
   std::map<std::string, uint32_t, std::less<>> account_numbers_;
   std::vector<std::string_view> accounts_; // by number
-  size_t holds_ = 0, flow_holds_ = 0;      // all, and those of them without a name
+  size_t holds_ = 0, unnamed_holds_ = 0;   // all, and those of them without a name
   nanos renewed_at_{}, asks_again_at_{};
 };
 

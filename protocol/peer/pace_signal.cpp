@@ -28,10 +28,6 @@ std::string signal_text(const pace_signal& s) {
     return signal_text('=', {0});
   case signal_kind::renewal:
     return signal_text('+', {flow_count});
-  case signal_kind::hold_flow:
-    return signal_text('+', {s.number});
-  case signal_kind::release_flow:
-    return signal_text('-', {s.number});
   }
   return {};
 }
@@ -78,8 +74,7 @@ std::optional<pace_signal> read_pace_signal(const peer_op& message) {
   if (mark == '=') return pace_signal{signal_kind::ask_for_interest};
   if (mark == '?') return pace_signal{signal_kind::ask_for_names};
   if (mark == '+' && n[0] == flow_count) return pace_signal{signal_kind::renewal};
-  if ((mark != '+' && mark != '-') || n[0] >= flow_count) return std::nullopt;
-  return pace_signal{mark == '+' ? signal_kind::hold_flow : signal_kind::release_flow, n[0]};
+  return std::nullopt;
 }
 
 } // namespace troupe

@@ -8,9 +8,9 @@
 //   =0                  the sender has just got this account: repeat its interest
 //   ?0                  a reader has to hold publishers without names: name all
 //   +256                all holds of the sender are still wanted
-//   +FLOW, -FLOW        hold and release, for servers that name no publishers
 //
-// The first three name their account. The others concern the whole link.
+// The first three name their account. The others concern the whole link. Release 0.3.0 also sends
+// +N and -N with N below 256, so no new signal may have that form.
 #pragma once
 
 #include <algorithm>
@@ -33,26 +33,18 @@ inline constexpr uint32_t flow_count = 256;
 inline constexpr uint32_t publisher_name_bound = uint32_t{1} << 18;
 
 struct pace_signal {
-  enum class kind : uint8_t {
-    publisher,
-    notice,
-    ask_for_names,
-    renewal,
-    hold_flow,
-    release_flow,
-    ask_for_interest
-  };
+  enum class kind : uint8_t { publisher, notice, ask_for_names, renewal, ask_for_interest };
 
   kind what = kind::renewal;
-  uint32_t number = 0;       // a publisher's name, or a flow
+  uint32_t number = 0;       // a publisher's name
   haste hurry = haste::none; // of a `publisher`
   pace_notice notice{};      // only `what` and `reader` travel
 
   bool operator==(const pace_signal&) const = default;
 };
 
-/// One of `flow_count` numbers for a subject, the same on both servers. Looks at both ends of the
-/// subject alone: it is worked out for each message.
+/// Returns one of `flow_count` numbers, which stands for the publishers of a subject that have no
+/// name. Looks at both ends of the subject alone: it is worked out for each message.
 inline uint32_t flow_of(std::string_view subject) {
   uint64_t front = 0, back = 0;
   const size_t n = std::min(subject.size(), sizeof front);

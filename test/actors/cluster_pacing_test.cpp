@@ -295,33 +295,16 @@ TEST_CASE("link pacing: a peer releases only its own holds, of names that it got
   CHECK(near.publishers[ann].waits());
 }
 
-TEST_CASE("link pacing: a server without names holds flows", "[cluster]") {
-  link_end near;
-  const uint32_t flow = flow_of("slow");
-  REQUIRE(flow != flow_of("other"));
-  near.pacing.on_signal({signal_kind::hold_flow, flow}, {}, 0, near.now);
-  near.publish(bob, 100, "other");
-  near.publish(ann, 100, "slow");
-  CHECK(near.publishers[ann].waits());
-  CHECK_FALSE(near.publishers[bob].waits());
-  near.pacing.on_signal({signal_kind::renewal}, {}, 0, 1900ms);
-  REQUIRE(near.pacing.deadline() == 2900ms);
-  if (GENERATE(false, true)) near.pacing.on_progress({}, 2900ms);
-  else near.pacing.on_signal({signal_kind::release_flow, flow}, {}, 0, 2s);
-  CHECK_FALSE(near.publishers[ann].waits());
-}
-
 TEST_CASE("pace signal: one server reads what the other writes, and nothing else", "[cluster]") {
   for (const pace_signal signal :
-       {pace_signal{signal_kind::hold_flow, 0}, pace_signal{signal_kind::release_flow, 255},
-        pace_signal{signal_kind::renewal}, pace_signal{signal_kind::ask_for_names},
+       {pace_signal{signal_kind::renewal}, pace_signal{signal_kind::ask_for_names},
         pace_signal{signal_kind::publisher}, pace_signal{signal_kind::ask_for_interest},
         pace_signal{signal_kind::publisher, 256, haste::forced},
         pace_signal{signal_kind::notice, 300, {}, {pace_order::lag, UINT32_MAX}}})
     CHECK(read_pace_signal(parsed_signal(pace_line(signal, "A", false))) == signal);
   CHECK(pace_line({signal_kind::renewal}, {}, true) == "LMSG $SYS..PACE 4\r\n+256\r\n");
-  for (const char* text : {"", "+", "*1", "+1x", "+257", "-256", "+1 1", "@5 0", "@256 5", "@256",
-                           "@262144 0", "!256 6 0", "!0 0 0", "!256 0 0 0"}) {
+  for (const char* text : {"", "+", "*1", "+1", "-1", "+1x", "+257", "-256", "+1 1", "@5 0",
+                           "@256 5", "@256", "@262144 0", "!256 6 0", "!0 0 0", "!256 0 0 0"}) {
     peer_op op;
     op.subject = pace_subject;
     op.payload = text;

@@ -124,16 +124,14 @@ class Route(OverLink):
         self.flood(self.publisher(near, far), "feed")
         self.is_evicted(far, slow)
 
-    def test_a_server_without_names_is_told_the_flow(self) -> None:
+    def test_a_hold_on_a_publisher_without_a_name_asks_for_names(self) -> None:
         server = self.node(more=REACTORS + LIMITS)
         self.slow_reader(server, "feed")
-        peer = self.route_peer(server).join(go="troupe 0.1.0")
+        peer = self.route_peer(server).join(go="troupe 1")
         peer.wire.send(b"RMSG $G feed 4000\r\n%s\r\n" % BODY * 3000)
         while not peer.next_line().startswith(b"RMSG $SYS $SYS..PACE"):
             pass
-        ask, _, hold = (peer.next_line() for _ in range(3))
-        self.assertEqual(ask, b"?0\r\n")
-        self.assertRegex(hold, rb"^\+\d+\r\n$")
+        self.assertEqual(peer.next_line(), b"?0\r\n")
 
 
 class Leaf(OverLink, LeafCase):
