@@ -85,7 +85,7 @@ void gateway_protocol::on(const gateway_admission& admission) {
   role.name = remote.server_name.empty() ? remote.server_id : remote.server_name;
   role.cluster = remote.gateway;
   role.is_troupe = remote.go.starts_with(troupe_runtime);
-  role.drops_stamps = !role.is_troupe || remote.go.starts_with("troupe 0.1.");
+  role.drops_stamps = !role.is_troupe;
   role.traces = remote.proto >= trace_protocol;
   role.headers = remote.headers;
   role.is_optimistic = outbound && !remote.gateway_interest_only;

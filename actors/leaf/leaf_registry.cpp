@@ -160,10 +160,9 @@ void leaf_registry::renew_user(leaf_member& link) {
     return end(link, closed_reason::client_closed, {});
   const auto before = listed_permissions(*link.user), after = listed_permissions(*now);
   if (before != after) {
-    // Troupe chooses the form of its offers when it connects; an older one learns nothing later.
+    // Troupe chooses the form of its offers when it connects.
     const bool must_dial_again =
-        link.peer->is_troupe
-        && (!link.peer->takes_new_terms || limits_groups(before) != limits_groups(after));
+        link.peer->is_troupe && limits_groups(before) != limits_groups(after);
     if (must_dial_again || !takes_nothing_away(before, after))
       return end(link, closed_reason::client_closed, {});
     leaf_links::tell(link, leaf_change{leaf_widening{after}});

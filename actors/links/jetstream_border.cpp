@@ -1,7 +1,5 @@
 #include "actors/links/jetstream_border.hpp"
 
-#include "protocol/peer/pace_signal.hpp"
-
 namespace troupe::links {
 
 void announce_jetstream(peer_info& self, const config::server_options& options) {
@@ -28,8 +26,7 @@ linked_server linked_server_of(const peer_info& info) {
   linked_server out;
   out.name = (info.server_name.empty() ? info.server_id : info.server_name).substr(0, longest_name);
   out.domain = info.domain.substr(0, longest_name);
-  if (info.go.starts_with(troupe_runtime))
-    out.runs = info.troupe_jetstream.empty() ? old_troupe : troupe;
+  out.runs = info.troupe_jetstream.empty() ? nats_server : troupe;
   out.jetstream = out.runs == troupe ? info.troupe_jetstream == "on" : info.jetstream;
   out.can_replicate = out.runs == troupe && out.jetstream && info.troupe_raft > 0;
   return out;

@@ -47,7 +47,7 @@ struct link_role {
   bool is_isolated = false;   // a leaf connection that hears no interest of other leaf nodes
   bool is_optimistic = false; // an outbound gateway that wants ">" in each account until RS- of it
   bool limits_groups = false; // a hub whose permissions for this server name queue groups
-  bool drops_stamps = false;  // a gateway to nats-server or 0.1.0: `publish_group.hpp`
+  bool drops_stamps = false;  // a gateway to nats-server: `publish_group.hpp`
 };
 
 /// The producer of a message that came by a link: bits 39 to 62 are the link's number in the

@@ -20,7 +20,6 @@ bool shares_domain(const linked_server& other, const census_input& own) {
 
 relation relation_of(const linked_server& other, const census_input& own) {
   if (other.runs == software::nats_server) return relation::nats_server;
-  if (other.runs == software::old_troupe) return relation::old_release;
   if (!own.can_replicate) return relation::unfit_here;
   if (!other.can_replicate) return relation::unfit_there;
   return shares_domain(other, own) ? relation::replicates : relation::other_domain;
@@ -114,16 +113,14 @@ link_census take_census(const census_input& known) {
   for (auto& [id, other] : servers) {
     if (!other.gateway.empty()) out.gateways.insert(other.gateway);
     const auto word = known.announced.find(id);
-    const bool is_heard = word != known.announced.end();
-    if (is_heard && other.runs != software::troupe) {
+    if (word != known.announced.end() && other.runs == software::nats_server) {
       // nats-server's first STATSZ may precede the start of its JetStream.
       other.jetstream = other.jetstream || word->second.is_on;
       other.domain = word->second.domain;
     }
     const bool is_in_domain = other.jetstream && shares_domain(other, known);
     if (is_in_domain && other.can_replicate) out.raft_peers.push_back(other.name);
-    else if (is_in_domain ? other.runs != software::nats_server
-                          : other.runs == software::old_troupe && !is_heard)
+    else if (is_in_domain && other.runs == software::troupe)
       out.old_troupe_peers.push_back(other.name);
     if (other.jetstream) count_jetstream(out, id, other, known);
   }

@@ -52,8 +52,7 @@ struct link_census {
   size_t peers_up = 0; // servers with a route or a gateway connection
   /// Names of the servers in this domain that can replicate, whether or not this one can.
   std::vector<std::string> raft_peers;
-  /// Names of the Troupe servers with JetStream in this domain that cannot replicate. A release
-  /// without replication counts until its STATSZ says that it has no JetStream.
+  /// Names of the Troupe servers with JetStream in this domain that cannot replicate.
   std::vector<std::string> old_troupe_peers;
 
   std::vector<observe::jetstream_peer> jetstream_peers; // by id
@@ -75,12 +74,12 @@ using link_census_ptr = std::shared_ptr<const link_census>;
 
 /// A connected server, by its INFO.
 struct linked_server {
-  enum class software : uint8_t { nats_server, old_troupe, troupe };
+  enum class software : uint8_t { nats_server, troupe };
 
   std::string name, domain;
   std::string gateway; // its cluster; empty: it has a route
   software runs = software::nats_server;
-  bool jetstream = false; // only a Troupe with replication always tells
+  bool jetstream = false; // only Troupe always tells
   bool can_replicate = false;
   bool operator==(const linked_server&) const = default;
 };

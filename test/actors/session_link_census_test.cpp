@@ -65,18 +65,15 @@ TEST_CASE("census: borders follow the peers and a reload") {
   link_tally routes;
   routes.servers = {{"A", linked("raft", peer_software::troupe, true, true)},
                     {"B", linked("unnamed", peer_software::troupe, true)},
-                    {"C", linked("old", peer_software::old_troupe, false)},
                     {"D", linked("go", peer_software::nats_server, false)},
                     {"E", linked("plain go", peer_software::nats_server, false)}};
   roster.set_routes(routes);
-  CHECK(roster.census()->peers_up == 5);
+  CHECK(roster.census()->peers_up == 4);
   CHECK(roster.census()->raft_peers == census_names{"raft"});
-  CHECK(roster.census()->old_troupe_peers == census_names{"old", "unnamed"});
+  CHECK(roster.census()->old_troupe_peers == census_names{"unnamed"});
   CHECK(changes == 0);
 
   roster.configure(replicating_options());
-  roster.set_announced("C", announced_jetstream{});
-  CHECK(roster.census()->old_troupe_peers == census_names{"unnamed"});
   using borders = std::map<std::string, api_border>;
   CHECK(roster.census()->borders == borders{{"B", api_border::closed}});
   CHECK_FALSE(roster.census()->hides_jetstream);

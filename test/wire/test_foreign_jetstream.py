@@ -165,15 +165,6 @@ class AtTheWire(Case):
         a.c.send(pub("end"))
         self.assertEqual(peer.line_with("RMSG $G")[2], "end")
 
-    def test_an_old_troupe_is_known_by_its_statsz(self) -> None:
-        server = self.node(more=self.jetstream())
-        peer, _, interest = self.join(server, **TROUPE)
-        self.assertTrue(interest)
-        word = json.dumps({"server": {"id": f"id-of-{peer.name}", "name": peer.name, "jetstream": True}})
-        peer.wire.send(f"RMSG $SYS $SYS.SERVER.id-of-{peer.name}.STATSZ {len(word)}\r\n{word}\r\n")
-        peer.line_with("RS- $G $JS.API.")
-        server.wait_log("Upgrade that server")
-
     def test_a_reload_that_switches_jetstream_on_is_announced(self) -> None:
         for links in ('cluster { name: west, listen: "127.0.0.1:%d", routes: ["nats://127.0.0.1:%d"] }',
                       'gateway { name: NAME, listen: "127.0.0.1:%d", gateways: [{name: OTHER, url: "nats://127.0.0.1:%d"}] }'):

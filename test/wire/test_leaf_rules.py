@@ -295,16 +295,9 @@ class WiderPermissions(LeafCase):
         self.reaches(below, above, "up.new")
         wait_until(lambda: self.arrivals(above, ["down.new"], below) == [["down.new"]], "the older subscription")
 
-    def test_an_older_troupe_has_to_dial_again(self) -> None:
-        hub = self.hub(more="authorization { users: [{user: l, password: pw, permissions: {subscribe: [old]}}] }")
-        self.leaf_peer(hub).join(go="troupe 0.1.0", user="l", **{"pass": "pw"})
-        self.linked(hub)
-        change(hub, "[old]", "[old, new]")
-        self.linked(hub, 0)
-
     def test_the_end_of_rules_for_groups_takes_a_new_connection(self) -> None:
         hub = self.hub(more='authorization { users: [{user: l, password: pw, permissions: {subscribe: {deny: ["old q"]}}}] }')
-        self.leaf_peer(hub).join(go="troupe 0.2.0", troupe_new_terms=True, user="l", **{"pass": "pw"})
+        self.leaf_peer(hub).join(go="troupe 1", troupe_new_terms=True, user="l", **{"pass": "pw"})
         self.linked(hub)
         change(hub, '["old q"]', "[]")
         self.linked(hub, 0)
