@@ -41,45 +41,14 @@ struct guarded_call {
     return !read_request(body, unknown_fields::ignored, out);
   }
 
-  std::string owner_with(const role_rights& held) const {
-    return scope_owner(checks.port.account_name(), checks.user.identity, held.read_text(stream));
-  }
-
-  /// Returns the owners that the user had before it gained one of its filters. The node may never
-  /// have seen those rights: they can be older than its start.
-  std::vector<std::string> owners_before_a_gain(const std::vector<std::string>& filters) const {
-    constexpr size_t most_filters = 8; // each owner adds 33 bytes to an ack
-    std::vector<std::string> owners;
-    if (filters.size() < 2 || filters.size() > most_filters) return owners;
-    for (const std::string& gained : filters) {
-      role_rights before;
-      before.streams = {{std::string(stream), filters}};
-      std::erase(before.streams.front().read, gained);
-      owners.push_back(owner_with(before));
-    }
-    return owners;
-  }
-
-  /// Returns the scope of the user's own consumers. Release 0.2.0 finds a consumer only by the
-  /// owner that it was created with, so the scope has those of the user's other rights too. A
-  /// create needs a single owner, and has them only as a term.
-  std::string own_scope(const std::vector<std::string>& names = {}, bool creates = false,
+  /// Returns the scope of the user's own consumers.
+  std::string own_scope(const std::vector<std::string>& names = {},
                         bool implies_filters = false) const {
-    std::string owners = owner_with(rights);
-    scope_terms terms{{scope_user(checks.port.account_name(), checks.user.identity)},
-                      rights.read_filters(stream),
-                      implies_filters};
-    for (const role_rights_ptr& other : checks.port.known_rights(checks.user.identity)) {
-      const std::vector<std::string> filters = other->read_filters(stream);
-      if (filters.empty() || filters == terms.reads) continue;
-      if (!creates && read_all(stream, filters).empty()) owners += ',' + owner_with(*other);
-      else terms.users.push_back(owner_with(*other));
-    }
-    for (std::string& earlier : owners_before_a_gain(terms.reads)) {
-      if (creates) terms.users.push_back(std::move(earlier));
-      else if (owners.find(earlier) == owners.npos) owners += ',' + earlier;
-    }
-    return scope_value(owners, names) + terms.text();
+    const std::string_view account = checks.port.account_name();
+    const std::string owner = scope_owner(account, checks.user.identity, rights.read_text(stream));
+    const scope_terms terms{
+        {scope_user(account, checks.user.identity)}, rights.read_filters(stream), implies_filters};
+    return scope_value(owner, names) + terms.text();
   }
 
   guard_verdict scoped(std::string scope) const {
@@ -320,7 +289,7 @@ struct guarded_call {
       return {role_checks::lacks("consumers", config.durable_name, stream)};
     const std::string_view name = consumer.empty() ? std::string_view(config.name) : consumer;
     if (!name.empty() && rights.uses_consumer(stream, name)) return ownerless;
-    return scoped(own_scope({}, true, implies_filters));
+    return scoped(own_scope({}, implies_filters));
   }
 };
 
@@ -383,11 +352,8 @@ const call_rule& rule_of_call(api_call call) {
 
 guard_verdict guard_jetstream(const role_checks& checks, std::string_view subject,
                               std::string_view body) {
-  if (const auto ack = parse_ack_names(subject)) {
-    const guarded_call call{checks, ack->stream, ack->consumer};
-    // Release 0.1.0 takes `$JS.ACK.OTHER.C.MINE.C.1.1.1.1.0` as an ack for C of the stream OTHER.
-    return ack->account == ack->consumer ? call.nobody() : call.use();
-  }
+  if (const auto ack = parse_ack_names(subject))
+    return guarded_call{checks, ack->stream, ack->consumer}.use();
   if (subject.starts_with("$JS.FC.")) {
     const token_buffer tokens(subject);
     const size_t n = tokens.size();

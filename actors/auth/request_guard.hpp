@@ -28,11 +28,6 @@ public:
   virtual std::string_view account_name() const = 0;
   /// Why no message with a scope may be sent; empty: it may.
   virtual std::string_view scope_objection() const = 0;
-  /// Returns the rights that this node has lately seen the identity with.
-  virtual std::vector<std::shared_ptr<const role_rights>>
-  known_rights(const std::string& /*identity*/) const {
-    return {};
-  }
   /// The option `request_size_factor`.
   virtual size_t size_factor() const = 0;
   /// Each subject that the account's mappings can make of this literal one, or else itself.

@@ -18,10 +18,6 @@ public:
 
   std::string_view account_name() const override { return account_.name(); }
   std::string_view scope_objection() const override { return account_.scopes().objection(); }
-  std::vector<std::shared_ptr<const role_rights>>
-  known_rights(const std::string& identity) const override {
-    return account_.scopes().known_rights(identity);
-  }
   size_t size_factor() const override;
   std::vector<std::string> destinations_of(std::string_view subject) const override;
   bool is_imported_api(std::string_view subject) const override;

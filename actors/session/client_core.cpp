@@ -372,7 +372,7 @@ void client_core::publish_guarded(const op& o) {
       return max_payload() < 0 || std::ssize(payload) <= max_payload();
     };
     if (!fits()) {
-      verdict.scope = std::string(shortened_scope(verdict.scope));
+      verdict.scope = shortened_scope(verdict.scope);
       if (!fits()) return refuse_by_role(o, {"the request and the role's scope exceed max_payload"});
     }
   }

@@ -37,8 +37,8 @@ std::optional<api_error> check_empty_request(std::string_view body) {
 std::optional<api_error> check_required_api_level(std::string_view headers, int level) {
   constexpr std::string_view key = required_api_level_header;
   std::optional<std::string_view> wanted = find_header(headers, key);
-  if ((wanted == scope_api_level || wanted == checking_api_level)
-      && find_header(headers, scope_header))
+  // Release 0.3.0 sends the shorter word with most scopes.
+  if ((wanted == scope_api_level || wanted == "scope") && find_header(headers, scope_header))
     wanted = find_header(headers.substr(find_header_key(headers, key)), key);
   if (!wanted || wanted->empty()) return std::nullopt;
   const std::string_view text = wanted->substr(wanted->starts_with('+') ? 1 : 0);

@@ -27,6 +27,8 @@ bool is_confined(const asset_metadata& metadata);
 
 /// Before the other rules of a create, update or restore. False: the request has no scope.
 bool confine_stream(stream_config& asked, std::string_view headers);
+/// Returns whether the metadata has the note of `scope_terms::kept_subjects`.
+bool has_kept_subjects(const stream_config& asked);
 /// Refuses an update that adds one of the `scope_terms::kept_subjects`, and removes the note of
 /// them that `confine_stream` has made. The catalog's leader calls it, so no other update
 /// intervenes.

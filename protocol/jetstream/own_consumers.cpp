@@ -6,7 +6,6 @@
 
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/pull_request.hpp"
-#include "protocol/release.hpp"
 #include "protocol/subject/subject.hpp"
 
 namespace troupe {
@@ -69,17 +68,8 @@ bool admits(const request_scope& scope, const consumer_config& config) {
   const bool has_owner = scope.has_owner(owner), selects_lost = scope.selects_lost();
   // The guard has checked the filters against the `read` that this owner stands for.
   if (has_owner && !selects_lost) return true;
-  const bool is_own = has_owner || scope.has_user(owner)
-                      || scope.has_user(metadata_text(config, consumer_user_key));
+  const bool is_own = has_owner || scope.has_user(metadata_text(config, consumer_user_key));
   return is_own && reads_all_of(scope, config) != selects_lost;
-}
-
-std::optional<consumer_config> with_missing_user(const consumer_config& config,
-                                                 const request_scope& scope) {
-  if (config.metadata.contains(consumer_user_key) || scope.user().empty()) return std::nullopt;
-  consumer_config out = config;
-  out.metadata.emplace(consumer_user_key, scope.user());
-  return out;
 }
 
 bool shows_state(const request_scope& scope, std::string_view consumer) {

@@ -1,8 +1,8 @@
 // The rules for a consumer that a scoped request creates (scope_header.hpp).
 //
 // Its owner and its user stand in its metadata, so logs, transfers and backups carry them as they
-// are. Only the leader sets those keys. Release 0.2.0 knows only the owner, and an earlier one
-// serves no scoped request.
+// are. Only the leader sets those keys. A stored consumer may lack the user, and then serves only
+// the rights that it was created with.
 //
 // Pure.
 #pragma once
@@ -23,6 +23,7 @@ inline constexpr std::chrono::minutes longest_own_inactivity{10};
 
 /// Empty: it has none.
 std::string_view consumer_owner(const consumer_config& config);
+bool is_owned_consumer(const consumer_config& config);
 api_error foreign_consumer_error();
 
 /// Returns whether `nats stream view` gives its consumers such names. It asks for a durable one,
@@ -34,11 +35,6 @@ bool is_unfiltered(const consumer_config& config);
 /// Returns whether the request may use the consumer: it is the user's own, and the user may read
 /// all that its filters match. A revocation gets the user's other consumers instead.
 bool admits(const request_scope& scope, const consumer_config& config);
-
-/// Returns the configuration with the user of an admitted request, if 0.2.0 has left it without
-/// one. From then on the consumer outlasts a change of rights through any server.
-std::optional<consumer_config> with_missing_user(const consumer_config& config,
-                                                 const request_scope& scope);
 
 /// Returns whether the request may see the state of a consumer that it may not use.
 bool shows_state(const request_scope& scope, std::string_view consumer);

@@ -84,9 +84,7 @@ std::string scope_terms::text() const {
 }
 
 std::string shortened_scope(std::string_view value) {
-  value = value.substr(0, value.find(reads_term));
-  const std::string_view owners = value.substr(0, value.find(' '));
-  return std::string(owners.substr(0, owners.find(','))).append(value.substr(owners.size()));
+  return std::string(value.substr(0, value.find(reads_term)));
 }
 
 std::string scope_value(std::string_view owner, std::span<const std::string> names) {
@@ -107,12 +105,7 @@ std::string add_scope(std::string_view subject, std::string_view payload,
   out += header_line;
   append_header_line(out, scope_header, value);
   const bool is_ack = subject.starts_with("$JS.ACK.");
-  if (!is_ack) {
-    const bool needs_checks =
-        value.find(implied_term) != value.npos || value.find(kept_term) != value.npos;
-    append_header_line(out, required_api_level_header,
-                       needs_checks ? checking_api_level : scope_api_level);
-  }
+  if (!is_ack) append_header_line(out, required_api_level_header, scope_api_level);
   header_cursor lines(own);
   while (const auto line = lines.next())
     if (line->key != scope_header) append_header_line(out, line->key, line->value);

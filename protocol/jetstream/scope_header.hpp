@@ -17,10 +17,9 @@
 //   STREAM.CREATE, UPDATE, RESTORE              empty           the streams with `manage`
 //   CONSUMER.CREATE that pushes to no inbox     `*`             none
 //
-// An owner stands for one identity with one set of `read` filters, and is all that release 0.2.0
-// compares. The terms (`scope_terms`) add the identity alone and the filters themselves, so that a
-// consumer serves its user for as long as the user may read all that it delivers. A term begins
-// with a dot, so 0.2.0 takes it for a name that nothing has.
+// An owner stands for one identity with one set of `read` filters. The terms (`scope_terms`) add
+// the identity alone and the filters themselves, so that a consumer serves its user for as long as
+// the user may read all that it delivers. A revocation names the owners of several users.
 //
 // No other call reads the header. The guard first asks `account.scopes().objection()`
 // (actors/routing/scope_slot.hpp), and checks a creation's filters and the subjects that it sends
@@ -29,7 +28,6 @@
 //
 // A server that does not know the header must not serve the message. So it also requires an API
 // level that is no number, and an ack, where no server checks that, gets a body of no known kind.
-// A term that leaves a check to the leader requires a second such level, which 0.2.0 refuses.
 //
 // Pure, and safe on any bytes.
 #pragma once
@@ -48,9 +46,7 @@ namespace troupe {
 
 inline constexpr std::string_view scope_header = "Troupe-Scope";
 /// In Nats-Required-Api-Level, in front of the client's own line.
-inline constexpr std::string_view scope_api_level = "scope";
-/// Replaces `scope_api_level` if the guard has left a check to the leader.
-inline constexpr std::string_view checking_api_level = "scope-checks";
+inline constexpr std::string_view scope_api_level = "scope-checks";
 /// For the creation of a consumer that gets no owner.
 inline constexpr std::string_view ownerless_scope = "*";
 inline constexpr std::size_t most_scope_owners = 64;
@@ -65,10 +61,9 @@ std::string scope_owner(std::string_view account, std::string_view identity,
 /// Returns the hash that stands for the identity whatever its rights are. It equals no owner.
 std::string scope_user(std::string_view account, std::string_view identity);
 
-/// The part of a scope that release 0.2.0 ignores.
+/// The words of a scope that begin with a dot.
 struct scope_terms {
-  /// The `scope_user`, then further owners that have stood for that user. With `selects_lost`,
-  /// those of several users.
+  /// The `scope_user`. With `selects_lost`, those of several users.
   std::vector<std::string> users{};
   /// The user's `read` filters on the stream.
   std::vector<std::string> reads{};
@@ -83,8 +78,8 @@ struct scope_terms {
   std::string text() const;
 };
 
-/// Returns the value without its further owners and its `read` filters, for a message that has no
-/// room for them. It admits no more than the whole value does.
+/// Returns the value without its `read` filters, for a message that has no room for them. It admits
+/// no more than the whole value does.
 std::string shortened_scope(std::string_view value);
 
 /// The header's value. An owner alone is one too. Names may end in `*`.

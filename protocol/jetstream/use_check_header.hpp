@@ -1,6 +1,5 @@
 // The header by which a scoped CONSUMER.INFO asks only whether the leader would serve pulls and
-// acks with that scope. The answer is a success or error 403. Release 0.2.0 ignores the header, and
-// refuses the info in just those cases.
+// acks with that scope. The answer is a success or error 403.
 #pragma once
 
 #include <string_view>

@@ -139,7 +139,6 @@ const walked_call walked_calls[] = {
     {"-------", "EVENT.ADVISORY.API"},
     {"-ss+++-", "ACK.S.C.1.1.1.1.0"},
     {"-ss+++-", "ACK._.HASH.S.C.1.1.1.1.0"},
-    {"-------", "ACK.VICTIM.C.S.C.1.1.1.1.0"},
     {"-------", "ACK.S.C.1"},
     {"-ss+++-", "FC.S.C.x"},
     {"-ss+++-", "FC._.HASH.S.C.x"},
@@ -319,7 +318,6 @@ TEST_CASE("guard: a cached verdict is of one consumer, in one form of ack", "[gu
   CHECK_FALSE(allows("$JS.ACK.S.C2.1.1.1.1.0"));
   CHECK(allows("$JS.ACK.T.D.S.C.1.1.1.1.0"));
   CHECK_FALSE(allows("$JS.ACK.T.D.S.C.1.1.0"));
-  CHECK_FALSE(allows("$JS.ACK.T.C.S.C.1.1.1.1.0"));
 }
 
 TEST_CASE("guard: no cached verdict outlives forget_verdicts", "[guard]") {

@@ -161,30 +161,11 @@ class OneNode(ConsumerCase):
         subprocess.run(["tar", "-xzf", pathlib.Path(__file__).parent / f"golden/stores/{name}.tar.gz", "-C", self.store], check=True)
         self.boot()
 
-    def test_one_of_release_0_2_outlasts_more_rights_and_a_restart(self) -> None:
+    def test_a_recorded_one_without_a_user_serves_its_owner(self) -> None:
         self.open_recorded("roles-1", readers())
-        self.config = readers('"s.>"')
-        self.node.reload(self.config)
-        for _ in range(2):
-            self.assertEqual(names(self.ann), ["C"])
-            self.fill("a")
-            taken = self.reader(**ANN).pull().next()
-            self.assertEqual(self.ann.ask(taken.reply), (b"", b""))
-            self.restart()
-
-    def test_one_of_release_0_2_outlasts_a_filter_that_came_with_the_upgrade(self) -> None:
-        self.open_recorded("roles-1", readers('["s.a", "s.b", "s.c"]'))
         self.fill("a")
-        self.assertEqual(names(self.ann), ["C"])
         self.assertEqual(self.ann.ask(self.reader(**ANN).pull().next().reply), (b"", b""))
-
-    def test_one_of_release_0_2_outlasts_a_reload_between_two_sessions(self) -> None:
-        self.open_recorded("roles-1", readers())
-        self.ann.c.send(b"QUIT\r\n")  # unknown, so the server closes the connection
-        self.ann.c.wait_closed()
-        self.node.reload(readers('"s.>"'))
-        self.fill("a")
-        self.assertEqual(self.reader(**ANN).pull().next().status, "")
+        self.assertIn("403", self.reader(**BOB).pull().next().status)
 
     def test_more_filters_leave_room_for_an_ack(self) -> None:
         self.node.stop()
@@ -198,9 +179,9 @@ class OneNode(ConsumerCase):
 
     def test_a_request_without_room_for_the_shortest_scope_is_refused(self) -> None:
         self.node.stop()
-        self.config = "max_payload: 1024\n" + readers('"s.a"')  # further filters would add earlier owners to a create
+        self.config = "max_payload: 1024\n" + readers('"s.a"')
         self.boot()
-        scope = f"NATS/1.0\r\nTroupe-Scope: {'0' * 32} .users={'0' * 32}\r\nNats-Required-Api-Level: scope\r\n\r\n"
+        scope = f"NATS/1.0\r\nTroupe-Scope: {'0' * 32} .users={'0' * 32}\r\nNats-Required-Api-Level: scope-checks\r\n\r\n"
         request = json.dumps({"stream_name": "S", "config": {"filter_subject": "s.a", "inactive_threshold": LONG}})
         fitting = request.ljust(1024 - len(scope))
         self.assertEqual(status(self.ann.api("CONSUMER.CREATE.S.FITS", fitting)), 200)

@@ -80,7 +80,8 @@ class RoleGuard(StreamCase):
         self.assertNotIn("error", self.durable(eu, filter_subject="s.eu.x"))
         ack = eu.c.send(pub("$JS.API.CONSUMER.MSG.NEXT.S.C", "1", "_INBOX.eu.pull")).read_op().split()[3].decode()
         self.unanswered(self.wide, ack)
-        self.violation(self.team, pub("$JS.ACK.S.C.T.C." + ".".join(ack.split(".")[-5:]), ""))
+        self.team.c.send(pub("$JS.ACK.S.C.T.C." + ".".join(ack.split(".")[-5:]), "")).fence()  # an ack for its own T
+        self.assertEqual(self.admin.api("CONSUMER.INFO.S.C")["num_ack_pending"], 1)
         self.assertEqual(eu.ask(ack), (b"", b""))
 
     def test_headers(self):

@@ -178,17 +178,14 @@ void consumer_actor::wake() {
   if (core_ != nullptr && !is_scheduled) tools_.schedule(*this);
 }
 
-/// Returns whether the message's scope admits it, and records the user of a consumer that has none.
+/// Returns whether the message's scope admits it.
 /// One check on arrival is enough, since a consumer never passes to another user.
-consumer_actor::scope_verdict consumer_actor::judge_scope(std::string_view headers,
-                                                          std::int64_t now) {
+consumer_actor::scope_verdict consumer_actor::judge_scope(std::string_view headers) {
   if (headers.empty()) return scope_verdict::none;
   if (headers == admitted_headers_) return scope_verdict::admitted;
   const auto scope = request_scope::of(headers);
   if (!scope) return scope_verdict::none;
   if (!admits(*scope, core_->config())) return scope_verdict::refused;
-  if (auto config = with_missing_user(core_->config(), *scope))
-    core_->update(std::move(*config), now);
   if (headers.size() <= max_admitted_header_bytes) admitted_headers_ = headers;
   return scope_verdict::admitted;
 }
@@ -196,7 +193,7 @@ consumer_actor::scope_verdict consumer_actor::judge_scope(std::string_view heade
 void consumer_actor::on_message(const routing::message& m) {
   const std::string_view body = m.payload.substr(m.headers().size());
   const std::int64_t now = read_clock(core_->clock(), home());
-  const scope_verdict scope = judge_scope(m.headers(), now);
+  const scope_verdict scope = judge_scope(m.headers());
   if (scope == scope_verdict::refused) {
     // Clients take any answer to an ack as its confirmation.
     const bool pulls =

@@ -112,7 +112,7 @@ private:
 
   enum class scope_verdict : std::uint8_t { none, admitted, refused };
   static constexpr std::size_t max_admitted_header_bytes = 4096;
-  scope_verdict judge_scope(std::string_view headers, std::int64_t now);
+  scope_verdict judge_scope(std::string_view headers);
 
   const consumer_tools& tools_;
   consumer_core* core_; // nullptr after stop()

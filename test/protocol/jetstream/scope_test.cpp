@@ -45,6 +45,13 @@ TEST_CASE("scope: the API level that the client requires still counts") {
   CHECK(check_required_api_level(remove_header(block, scope_header), 3).has_value());
 }
 
+TEST_CASE("scope: one of release 0.3.0 is served, with its further owners and its API level") {
+  const std::string block = "NATS/1.0\r\nTroupe-Scope: " + second_owner + "," + first_owner
+                            + " .reads=a\r\nNats-Required-Api-Level: scope\r\n\r\n";
+  CHECK_FALSE(check_required_api_level(block, 3).has_value());
+  CHECK(request_scope::of(block).value().has_owner(first_owner));
+}
+
 TEST_CASE("scope: a list keeps names and prefixes") {
   using texts = std::vector<std::string>;
   const auto visible = [](const texts& patterns) {
@@ -107,7 +114,6 @@ TEST_CASE("scope: a consumer serves its user within the filters of each request"
   };
   CHECK(is_admitted({{user}, {">"}}));
   CHECK(is_admitted({{user}, {"a.x", "b"}}));
-  CHECK(is_admitted({{scope_user("A", "bob"), first_owner}, {">"}}));
   CHECK_FALSE(is_admitted({{user}, {"a.>"}}));
   CHECK_FALSE(is_admitted({{user}, {}}));
   CHECK_FALSE(is_admitted({{user}, {">", std::string(max_scope_read_bytes, 'x')}}));
