@@ -127,10 +127,7 @@ bool delivery_core::deliver_stored(const stored_delivery& what,
                               && (window_->find_stored(serial) || window_->has_queued(serial));
     last_stored_ = std::max(last_stored_, serial);
     if (is_under_way) return true;
-    const bool is_subscribed = subscriptions.has_match(subject, queue);
-    if (is_subscribed && !queue.empty() && context_.member->channel().level() < mqtt_records.since)
-      context_.port.note_loss(loss::shared, subject);
-    context_.member->decline(serial, is_subscribed);
+    context_.member->decline(serial, subscriptions.has_match(subject, queue));
     return true;
   }
   if (serial <= last_stored_) {

@@ -25,7 +25,7 @@ struct loss_words {
 };
 
 loss_words words_of(loss what) {
-  static constexpr std::array<loss_words, 9> all{{
+  static constexpr std::array<loss_words, 8> all{{
       {"no topic", "a message is not delivered, since its subject is no valid topic"},
       {"too large",
        "a message is not delivered, since it exceeds the client's Maximum Packet Size"},
@@ -33,8 +33,6 @@ loss_words words_of(loss what) {
       {"retained", "retained messages come late, since JetStream does not answer"},
       {"session", "a session is not kept, since its account has no JetStream"},
       {"subscription", "a subscription of a resumed session rests, since its user may not have it"},
-      {"shared",
-       "a message of a stored shared subscription is dropped, since its member may not have it"},
       {"will", "a will is dropped, since its user may not publish it"},
       {"qos 2", "a retained message with QoS 2 is left out, since reject_qos2_publish is set"},
   }};

@@ -38,7 +38,6 @@ enum class loss : uint8_t {
   retained,
   session,
   subscription,
-  shared,
   will,
   qos_2
 };

@@ -112,8 +112,7 @@ public:
             options().mqtt.longest_absence_s(),
             s.commits.takes_deliveries(),
             is_reading,
-            s.core.clock().is_trusted(),
-            s.setup.tools->cluster ? s.setup.tools->cluster->level.get() : own_release().level};
+            s.core.clock().is_trusted()};
   }
   request_step end_turn(const store_step& step) const {
     s.commits.touch_readers(s.turns.home().now());

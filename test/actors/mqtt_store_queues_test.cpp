@@ -63,12 +63,11 @@ struct queues {
 TEST_CASE_METHOD(queues, "mqtt queues: other rights delete nothing", "[mqtt]") {
   const std::string user = GENERATE("guest", "owner");
   const bool is_subscribed = GENERATE(false, true);
-  s.level = GENERATE(1U, 2U);
   queue_two();
   for (int visit = 0; visit < 2; ++visit) {
     const member_id visitor = come("a", user, 7);
-    CHECK(take(visitor, denial{7, is_subscribed}).size() == (visit == 0 || s.level == 1 ? 2 : 0));
-    CHECK(is_failure(outcome) == (s.level == 1));
+    CHECK(take(visitor, denial{7, is_subscribed}).size() == (visit == 0 ? 2 : 0));
+    CHECK_FALSE(is_failure(outcome));
     s.submit(detach_op{visitor, false, user == "guest" ? 0 : never_expires});
     fail_over();
   }

@@ -46,9 +46,11 @@ struct two_servers {
     s.submit_bytes({});
   }
   void connect_at_the_new_one() {
-    parcel_head head{.channel = channel_id{8}, .greeting = 1, .life = s.life, .number = 1};
+    parcel_head head{.channel = channel_id{8}, .greeting = 1, .life = s.life};
+    head.number = floor_level - first_level;
     s.core->on_parcel(encode_fields(head) + encode_fields(hello_body{1 << 20, false}));
     head.kind = parcel_kind::operations;
+    head.number = 1;
     s.core->on_parcel(encode_fields(head)
                       + encode_fields(operation{troupe::test::mqtt_store::request(1, "device")}));
     s.work();
@@ -88,8 +90,8 @@ TEST_CASE_METHOD(lost_server,
   CHECK(s.now_ms - condition->sent_ms <= will_outbox::repeat_ms);
 }
 
-TEST_CASE_METHOD(lost_server, "mqtt wills: no record has the condition below level 3", "[mqtt]") {
-  s.level = GENERATE(2U, 3U);
+TEST_CASE_METHOD(lost_server, "mqtt wills: the records of a due will have its condition",
+                 "[mqtt]") {
   lose_device(true, 20);
   const auto stores_condition = [this] {
     bool is_found = false;
@@ -100,10 +102,10 @@ TEST_CASE_METHOD(lost_server, "mqtt wills: no record has the condition below lev
   };
   s.pass(32s);
   REQUIRE(s.records(record_kind::will) == 0);
-  CHECK(stores_condition() == (s.level == 3));
+  CHECK(stores_condition());
   s.pass(20s);
   REQUIRE(s.records(record_kind::will) == 1);
-  CHECK(stores_condition() == (s.level == 3));
+  CHECK(stores_condition());
   CHECK(will_condition_of(s.retained_headers).value_or(will_condition{}).due_ms == lost_ms);
 }
 

@@ -57,8 +57,8 @@ public:
 
 private:
   std::string head(parcel_kind kind, uint64_t number) const {
-    return encode_fields(
-        parcel_head{.kind = kind, .greeting = greeting_, .life = 1, .number = number});
+    return encode_fields(parcel_head{
+        .version = floor_level, .kind = kind, .greeting = greeting_, .life = 1, .number = number});
   }
   void tell(std::string_view subject, std::string_view body) {
     s_.account->node.deliver({subject, {}, {}, body});

@@ -268,9 +268,13 @@ void account_channel::take_parcel(std::string_view bytes) {
                          "deleted: the connections that it served are closed");
     return reset();
   }
+  if (news.what == channel_core::news::kind::too_old) {
+    reported_at_ = port_.now(); // instead of the report that the store does not answer
+    return port_.report("away", "the session store runs on a Troupe release before 0.3.0, so QoS 1 "
+                                "and 2 wait: upgrade the servers that have $MQTT_store");
+  }
   if (news.what != channel_core::news::kind::welcome) return;
   store_queue_ = copy_queue_of(link_.life());
-  store_obeys_marks_ &= link_.level() >= mqtt_records.since;
   take_outcomes(news.done);
   // Of two requests for one session, the later one has to come last again.
   std::vector<channel_member*> all;

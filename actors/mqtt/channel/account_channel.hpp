@@ -75,7 +75,6 @@ public:
   /// The store is about to give this channel up, and to publish its wills.
   bool is_cut_off() const { return is_cut_off_; }
   bool has_heard_store_since(nanos time) const { return link_.heard_at() > time; }
-  level_number level() const { return link_.level(); }
   channel_id id() const { return id_; }
   bool has_go_sessions() const { return finder_.has_go_sessions(); }
   bool awaits_copies() const { return finder_.has_go_consumers(); }

@@ -67,6 +67,7 @@ channel_core::news channel_core::on_parcel(parcel in, std::string& keeper, nanos
     if (is_current && head.kind == parcel_kind::unknown && is_known_) return {news::kind::unknown};
     if (head.kind == parcel_kind::greet_again && head.greeting == 0) sent_at_ = now - repeat_after;
     if (!is_current || head.kind != parcel_kind::welcome) return {};
+    if (head.version < floor_level) return {news::kind::too_old};
     return joiner_.add(in, keeper) == parcel_joiner::outcome::whole ? on_welcome(in, now) : news{};
   }
   if (phase_ != phase::open) return {};

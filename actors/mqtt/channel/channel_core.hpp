@@ -25,7 +25,8 @@ public:
   static constexpr nanos heartbeat_every = std::chrono::seconds(5);
 
   struct news {
-    enum class kind : uint8_t { nothing, welcome, answers, unknown } what = kind::nothing;
+    /// `too_old`: the store has chosen a level below the floor, so the channel goes on greeting.
+    enum class kind : uint8_t { nothing, welcome, answers, unknown, too_old } what = kind::nothing;
     outcomes done{};            // of a welcome
     std::string_view answers{}; // a row of `store_answer`
   };

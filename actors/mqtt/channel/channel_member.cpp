@@ -193,9 +193,6 @@ void channel_member::keep(const message_parts& retained, uint8_t qos) {
 
 void channel_member::decline(uint64_t serial, bool is_subscribed) {
   if (!is_kept()) return;
-  // An older store takes it for an acknowledgement.
-  if (channel_.level() < mqtt_records.since && !is_subscribed)
-    return client_->on_session_lost(closed_reason::authentication_failure);
   channel_.submit(ack_op{id_, serial, false, denial{feed_.rights.value_or(0), is_subscribed}},
                   *this, awaited_by::denial);
 }

@@ -341,8 +341,7 @@ void step_queue::route(const held_publish& message, uint8_t qos) {
 bool step_queue::stores_for_left_groups(step& one) {
   held_publish* const m = one.message.get();
   if (awaits_group_copy_) return true;
-  if (!m || is_failure(one.code) || live_groups_of(m->headers).empty() || !channel_.has_store()
-      || channel_.level() < mqtt_records.since)
+  if (!m || is_failure(one.code) || live_groups_of(m->headers).empty() || !channel_.has_store())
     return false;
   const size_t bytes = m->bytes();
   const std::string rest = split_live_groups(m->headers, channel_.port().live_groups(m->subject));

@@ -120,8 +120,7 @@ void store_finder::on_created(std::string_view stream, const api_response& answe
           && failures_ < most_waits_for_peers))
     return try_again(answer.why());
   if (answer.lacks_session_stream())
-    return decide(store_verdict::none,
-                  "JetStream runs on nats-server or an older Troupe: upgrade those servers");
+    return decide(store_verdict::none, "JetStream runs on nats-server: move it to Troupe");
   if (!terms.may_have_fewer || replicas_ <= 1)
     return decide(store_verdict::none,
                   "the stream " + std::string(stream) + " cannot be created: " + answer.why());

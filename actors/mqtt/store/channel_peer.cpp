@@ -18,7 +18,6 @@ bool channel_peer::welcome(uint64_t greeting, uint32_t part_bytes, level_number 
     batches_ = sent_bytes_ = heard_ = sent_before_trip_ = 0;
     is_greeted_ = true;
     has_spoken_ = false;
-    told_marks_.reset();
   }
   if (greeting == greeting_ && is_greeted_ && !has_spoken_)
     send(parcel_kind::welcome, 0,
@@ -35,7 +34,8 @@ void channel_peer::drop_greeting() {
 }
 
 void channel_peer::on_head(const parcel_head& head, int64_t now_ms) {
-  has_spoken_ = true;
+  // The terms come before the answers that let the channel's clients publish.
+  if (!std::exchange(has_spoken_, true)) answer(dealing_terms{.obeys_marks = true});
   heard_ = std::clamp(head.heard_bytes, heard_, sent_bytes_);
   if (heard_ > sent_before_trip_) {
     sent_before_trip_ = sent_bytes_;
@@ -61,12 +61,6 @@ void channel_peer::answer(const store_answer& what) {
       std::holds_alternative<delivery_answer>(what) || std::holds_alternative<message_parts>(what);
   if (!is_part_of_delivery) begin_delivery();
   put_answer(batch_, what);
-}
-
-void channel_peer::tell(dealing_terms terms) {
-  if (has_spoken_ && level() >= mqtt_records.since
-      && std::exchange(told_marks_, terms.obeys_marks) != terms.obeys_marks)
-    answer(terms);
 }
 
 void channel_peer::begin_delivery() {

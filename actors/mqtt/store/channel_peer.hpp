@@ -47,13 +47,12 @@ public:
   bool is_greeted() const { return is_greeted_; }
   /// After a change of the leader, if it is alive.
   bool is_about_to_greet() const { return !is_greeted_ && silent_s < 2 && !is_lost; }
-  level_number level() const { return batch_.level(); }
   uint64_t greeting() const { return greeting_; }
   /// Answers a hello. False: it repeats one that was answered.
   bool welcome(uint64_t greeting, uint32_t part_bytes, level_number level);
   /// Sends nothing more before the next hello.
   void drop_greeting();
-  /// Takes the figures of a parcel with operations.
+  /// Takes the figures of a parcel with operations. Answers the first with the `dealing_terms`.
   void on_head(const parcel_head& head, int64_t now_ms);
   /// Forgets the refusals that the channel has heard.
   void confirm(uint64_t number);
@@ -61,8 +60,6 @@ public:
 
   /// Does nothing unless it is greeted.
   void answer(const store_answer& what);
-  /// Answers only what is new to it.
-  void tell(dealing_terms terms);
   /// Call it before each pair of message and delivery, which have to be in one batch.
   void begin_delivery();
   /// Its place among the messages of this batch, if it is there.
@@ -101,7 +98,6 @@ private:
   field_writer batch_;
   std::unique_ptr<std::array<sent_message, remembered_messages>> sent_;
   uint32_t part_bytes_ = 0;
-  std::optional<bool> told_marks_;
   bool is_greeted_ = false, has_spoken_ = false;
 };
 

@@ -18,7 +18,7 @@ bool do_all_deny(const shared_group& group, const withheld_record& what) {
 /// Each reader has a record of its own for the message, so their sum is bounded too.
 bool can_withhold(const store_state& s, const list_reader& reader) {
   constexpr uint64_t cost_of_record = 128, most_sets_of_rights = 1024;
-  return s.has_later_records && s.withheld * cost_of_record < s.share_bytes
+  return s.withheld * cost_of_record < s.share_bytes
          && !(reader.withheld
               && (reader.withheld->bytes >= s.share_bytes
                   || reader.withheld->all.size() >= most_sets_of_rights));

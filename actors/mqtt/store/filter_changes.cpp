@@ -1,6 +1,6 @@
 #include "actors/mqtt/store/filter_changes.hpp"
 
-#include <string>
+#include <format>
 #include <utility>
 
 namespace troupe::mqtt {
@@ -16,19 +16,16 @@ struct filter_bounds {
 
 /// A session's record is written whole at each change, so further filters have their own.
 constexpr filter_bounds few_filters{64, 4096};
-constexpr filter_bounds filters_in_one_record{4096, size_t{256} << 10};
 constexpr filter_bounds most_filters{most_session_filters, size_t{16} << 20};
 
 bool admits_filter(store_state& s, const stored_session& session, const stored_filter& filter) {
-  const filter_bounds most = s.has_later_records ? most_filters : filters_in_one_record;
-  if (most.admit(session, filter)) {
+  if (most_filters.admit(session, filter)) {
     s.log.encode(filter);
     return s.has_room("subscriptions");
   }
-  s.port.report("filters",
-                "a session is refused more than " + std::to_string(most.count)
-                    + " subscriptions, or " + std::to_string(most.bytes >> 10) + " KiB of them"
-                    + (s.has_later_records ? "" : ": `troupe cluster upgrade` allows more"));
+  s.port.report("filters", std::format("a session is refused more than {} subscriptions, or {} KiB "
+                                       "of them",
+                                       most_filters.count, most_filters.bytes >> 10));
   return false;
 }
 
@@ -46,7 +43,7 @@ void drain_filter(store_state& s, stored_session& session, subscribed_filter& fi
 
 void replace_filter(store_state& s, stored_session& session, subscribed_filter& filter) {
   const bool has_queue = !filter.queued(session.progress.cursor).empty();
-  if (has_queue && s.has_later_records && most_filters.admit(session, filter.stored()))
+  if (has_queue && most_filters.admit(session, filter.stored()))
     return drain_filter(s, session, filter);
   const shared_group* const group = filter.group;
   if (has_queue || (group && group->members.size() == 1 && group->queued() > 0))
@@ -72,7 +69,7 @@ reason change_filter(store_state& state, stored_session& session, const filter_o
   }
   if (old) replace_filter(state, session, *old);
   else if (!admits_filter(state, session, what)) return reason::quota_exceeded;
-  const bool is_apart = state.has_later_records && !few_filters.admit(session, what);
+  const bool is_apart = !few_filters.admit(session, what);
   subscribed_filter& added = *state.add_filter(session, {what, state.log.last() + 1});
   if (is_apart) state.write_own_record(session, added);
   else state.write_record(session);

@@ -17,12 +17,13 @@ enum class parcel_kind : uint8_t {
   welcome = 3,
   answers = 4,
   greet_again = 5, // the store has missed a parcel, or is a new leader
-  unknown = 6,     // the store has given the channel up
+  unknown = 6,     // the store has given the channel up, or refuses its level
   page = 7,        // of retained messages
 };
 
 /// The same at all levels. A channel may cross domains, so it has a level of its own: the hello has
 /// level 1, its `number` says how many further ones the channel speaks, and the welcome chooses.
+/// Both sides refuse a level below `floor_level`.
 struct parcel_head {
   level_number version = first_level; // of the body
   parcel_kind kind = parcel_kind::hello;

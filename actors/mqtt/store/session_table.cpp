@@ -168,8 +168,7 @@ bool session_table::is_outdated(const stored_session* session, channel_id from, 
   }
   const session_record& record = session->record;
   const session_successor* const next = session->successor.get();
-  return (op.kind == attach_kind::comes_late
-          && (record.expiry_s > 0 || s_.peers.at(from).level() < mqtt_records.since))
+  return (op.kind == attach_kind::comes_late && record.expiry_s > 0)
          || is_later(record.channel, record.member, record.came_ms)
          || (next && is_later(next->channel, next->request.member, next->since_ms));
 }

@@ -115,6 +115,11 @@ void store_core::take_hello(const parcel& in) {
   const parcel_head& head = in.head;
   const auto hello = decode_fields<hello_body>(in.body);
   if (!hello) return;
+  if (level_for(head) < floor_level) {
+    s_.port.report("away", "the session store refuses a server of a Troupe release before 0.3.0: "
+                           "upgrade each server that has MQTT clients of this account");
+    return tell(parcel_kind::unknown, head.channel, head.greeting);
+  }
   const auto found = s_.peers.find(head.channel);
   const bool is_new = found == s_.peers.end();
   if (is_new ? hello->is_known || s_.peers.size() >= most_channels : found->second.is_lost)
@@ -140,7 +145,6 @@ void store_core::take_operations(channel_peer& peer, parcel in, step_budget& bud
   peer.silent_s = 0;
   peer.heard_ms = s_.now_ms;
   peer.on_head(in.head, s_.now_ms);
-  if (obeys_marks_) peer.tell({*obeys_marks_}); // before the answers that let its clients publish
   if (!peer.is_congested()) feed_.on_room(peer);
   std::string joined;
   joining_bytes_ -= peer.joiner.bytes();
@@ -209,8 +213,6 @@ store_step store_core::work(const store_turn& turn) {
   s_.now_ms = turn.unix_ns / jetstream::millisecond_ns;
   s_.log.set_time(turn.unix_ns);
   s_.max_payload = turn.max_payload;
-  s_.has_later_records = turn.level >= mqtt_records.since;
-  s_.stores_conditions = turn.level >= stored_will_conditions.since;
   s_.share_bytes = turn.share_bytes;
   s_.room = turn.room;
   if (loader_) {
@@ -245,9 +247,7 @@ store_step store_core::work(const store_turn& turn) {
 }
 
 void store_core::end_turn() {
-  obeys_marks_ = s_.obeys_live_groups();
   for (auto& [id, peer] : s_.peers) {
-    if (obeys_marks_) peer.tell({*obeys_marks_});
     peer.send_answers();
     if (!std::exchange(peer.has_changed, false)) continue;
     s_.log.encode(peer.record);

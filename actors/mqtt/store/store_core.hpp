@@ -25,11 +25,10 @@ struct store_turn {
   stream_seq committed{};
   int64_t max_payload = 1 << 20;
   uint32_t longest_absence_s = never_expires;
-  bool takes_deliveries = true;             // the stream has room for more output
-  bool is_reading = false;                  // the last `store_step::missing` is still being read
-  bool may_expire = true;                   // the clock is trusted
-  level_number level = built_release.level; // of its cluster
-  uint64_t share_bytes = UINT64_MAX;        // of a session
+  bool takes_deliveries = true;      // the stream has room for more output
+  bool is_reading = false;           // the last `store_step::missing` is still being read
+  bool may_expire = true;            // the clock is trusted
+  uint64_t share_bytes = UINT64_MAX; // of a session
   /// If set, a shortage of it ends sessions, and `share_bytes` bounds only withheld messages.
   std::optional<store_room> room{};
 };
@@ -92,7 +91,6 @@ private:
   store_state s_;
   session_table table_{s_};
   session_feed feed_{s_};
-  std::optional<bool> obeys_marks_; // as of the last turn
   share_watch shares_{s_, table_};
   std::unique_ptr<store_loader> loader_;
   pub_ack_writer acks_;

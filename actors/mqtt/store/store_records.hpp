@@ -14,7 +14,7 @@
 
 namespace troupe::mqtt {
 
-/// The later one is that of `filter_record` and `withheld_record`, and needs `mqtt_records`.
+/// The later one is that of `filter_record` and `withheld_record`.
 inline constexpr uint8_t record_version = 1, later_record_version = 2;
 
 /// The letter is the record's subject in the stream. So the stream's index has nine subjects, and

@@ -4,7 +4,6 @@
 
 #include "protocol/client/go_quote.hpp"
 #include "protocol/mqtt/message_headers.hpp"
-#include "protocol/mqtt/will_condition.hpp"
 #include "storage/bytes.hpp"
 
 namespace troupe::mqtt {
@@ -91,23 +90,9 @@ bool store_state::has_room(std::string_view what) {
   return false;
 }
 
-/// A stored member on a server of level 1 takes no live copy.
-std::optional<bool> store_state::obeys_live_groups() const {
-  if (!has_later_records) return false;
-  bool is_known = true;
-  for (const auto& [id, peer] : peers) {
-    if (peer.is_greeted() && peer.level() < mqtt_records.since) return false;
-    is_known &= !peer.is_about_to_greet();
-  }
-  return is_known ? std::optional(true) : std::nullopt;
-}
-
 reason store_state::add_message(const message_parts& message, reader_number origin,
                                 bool has_limit) {
-  std::string_view live_groups = live_groups_of(message.headers);
-  if (!live_groups.empty() && !live_groups.starts_with(only_for_groups)
-      && !obeys_live_groups().value_or(true))
-    live_groups = {};
+  const std::string_view live_groups = live_groups_of(message.headers);
   const auto lists = messages.match(message.subject, live_groups);
   if (lists.empty()) return reason::success;
   const uint8_t qos = std::max<uint8_t>(flags_of(message.headers).qos, 1);
@@ -277,13 +262,7 @@ void store_state::store_record(stored_session& session) {
   for (const auto& [key, filter] : session.filters)
     if (filter.record_at == stream_seq{})
       session.record.filters.push_back({filter.stored(), filter.first});
-  std::optional<stored_will>& will = session.record.will;
-  const bool omits_condition = will && !stores_conditions;
-  std::string headers;
-  if (omits_condition)
-    headers = std::exchange(will->headers, without_will_condition(will->headers));
   log.encode(session.record)(session.rights);
-  if (omits_condition) will->headers = std::move(headers);
   log.replace(session.record_at, record_kind::session);
   std::vector<session_filter>().swap(session.record.filters);
 }

@@ -114,8 +114,6 @@ public:
   shared_group& add_group(group_record record);
   void erase(shared_group& group);
   channel_peer& add_peer(channel_id id);
-  /// Nothing: a channel is about to greet, whose level may decide.
-  std::optional<bool> obeys_live_groups() const;
 
   /// Whether the encoded record fits; reports a refusal.
   bool has_room(std::string_view what);
@@ -160,8 +158,6 @@ public:
   int64_t max_payload = 0;           // below 0: no limit
   uint64_t share_bytes = UINT64_MAX; // of a session
   std::optional<store_room> room;    // see `store_turn`
-  bool has_later_records = false;    // all replicas can read them
-  bool stores_conditions = false;    // of wills: each leader removes them before it publishes
   reader_number last_number = 0;
   uint64_t online = 0, filters = 0, withheld = 0;
   uint64_t changes = 0; // that a repeated operation would make again

@@ -71,7 +71,7 @@ struct feed_terms {
 };
 void fields(auto& io, feed_terms& x) {
   io(x.messages, x.bytes, x.level);
-  io.since(mqtt_records.since, x.rights);
+  io.since(2, x.rights);
 }
 
 // -- operations. Each has an outcome: `success`, unless a `refusal` names it.
@@ -100,7 +100,7 @@ struct ack_op {
 };
 void fields(auto& io, ack_op& x) {
   io(x.member, x.serial, x.is_receipt);
-  io.since(mqtt_records.since, x.denied);
+  io.since(2, x.denied);
 }
 
 /// PUBREL.
@@ -130,7 +130,7 @@ struct attach_op {
 };
 void fields(auto& io, attach_op& x) {
   io(x.member, x.client_id, x.user, x.kind, x.creates, x.expiry_s, x.since_ms, x.feed, x.will);
-  io.since(mqtt_records.since, x.is_bound);
+  io.since(2, x.is_bound);
 }
 
 struct detach_op {
@@ -217,7 +217,7 @@ struct eviction {
 };
 void fields(auto& io, eviction& x) { io(x.member); }
 
-/// From level 2. Publishers add `Nmqtt-Live` only while the store obeys it.
+/// Follows each greeting. Publishers add `Nmqtt-Live` only while the store obeys it.
 struct dealing_terms {
   bool obeys_marks = false;
 };

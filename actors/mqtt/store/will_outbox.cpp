@@ -22,8 +22,7 @@ void will_outbox::publish(const message_parts& will, const session_record& of,
       earlier.value_or(will_condition{connection_number(of.channel, of.member), s_.now_ms}),
       earlier ? std::move(topic) : nullptr};
   if (one.has_newer_message()) return report_superseded(one);
-  // A leader of level 1 takes each will for queued.
-  if (!flags_of(will.headers).retain || !s_.has_later_records) enqueue(one);
+  if (!flags_of(will.headers).retain) enqueue(one);
   write(one);
   enter(std::move(one));
 }
@@ -51,8 +50,7 @@ void will_outbox::enter(open_will one) {
 }
 
 void will_outbox::write(open_will& one) {
-  const std::string headers =
-      s_.stores_conditions ? with_will_condition(one.headers, one.condition) : one.headers;
+  const std::string headers = with_will_condition(one.headers, one.condition);
   s_.log.encode(message_record{.session = one.origin, .message = {one.subject, headers, one.body}})(
       one.client_id, one.progress);
   s_.log.replace(one.record_at, record_kind::will);
