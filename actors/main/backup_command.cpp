@@ -54,12 +54,6 @@ storage::backup_scope scope_of_backup(const config::operator_command& command) {
           command.stream};
 }
 
-/// Replaces the error of a command that has met root's files by one with the remedy.
-result<bool> explain_owner(const config::operator_command& command, const result<bool>& done) {
-  const result<void> usable = done ? result<void>{} : check_backup_owner(command.directory);
-  return usable ? done : usable.error();
-}
-
 /// One run of `troupe backup`, with what it tells the server.
 class reported_backup {
 public:
@@ -72,14 +66,12 @@ public:
     reporter.begin();
     const std::time_t began = std::time(nullptr);
     const auto server = connect();
-    result<bool> done = server ? explain_owner(command_, save(**server)) : server.error();
+    result<bool> done = server ? save(**server) : server.error();
     const std::string failure = failure_of(done);
     if (done && *done && !failure.empty()) warn(failure + ", so it does not count as a backup");
     if (failure.empty() && only_.is_all())
       if (const auto noted = note(std::to_string(began)); !noted)
-        warn("the server's metrics lack this run: "
-             + (takes_notes_ ? noted.error().context
-                             : "it runs an older release, or does not answer"));
+        warn("the server's metrics lack this run: " + noted.error().context);
     if (const auto ok = reporter.end(failure); !ok && failure.empty())
       warn("the server's status may lack this run: " + ok.error().context);
     return done;
@@ -94,7 +86,6 @@ private:
 
   result<bool> save(jetstream::api_client& server) {
     const auto store = note(only_.is_all() ? whole_run_begins : partial_run_begins);
-    takes_notes_ = static_cast<bool>(store);
     const auto key = load_backup_key(command_.key_file);
     if (!key) return key.error();
     if (key->empty() && store && *store == encrypted_store_answer)
@@ -130,7 +121,6 @@ private:
   const config::operator_command& command_;
   const jetstream::run_output& out_;
   const jetstream::stream_choice only_;
-  bool takes_notes_ = false;
   std::uint64_t saved_ = 0, failed_ = 0;
   std::string first_failure_;
 };
@@ -148,7 +138,7 @@ result<bool> run_list_command(const config::operator_command& command,
   const auto key = load_backup_key(command.key_file);
   if (!key) return key.error();
   storage::posix_file_system files(storage::file_access::read_only);
-  return explain_owner(command, jetstream::list_backup_runs({files, command.directory, *key}, out));
+  return jetstream::list_backup_runs({files, command.directory, *key}, out);
 }
 
 result<bool> run_forget_command(pid_t pid, const config::operator_command& command,
@@ -175,8 +165,7 @@ result<bool> run_restore_command(jetstream::api_client* server,
   storage::posix_file_system files(storage::file_access::read_only);
   const jetstream::restore_wishes wishes{
       {command.account, command.stream}, static_cast<std::uint64_t>(command.run), changes};
-  return explain_owner(
-      command, jetstream::run_restore(server, {files, command.directory, *key}, wishes, out));
+  return jetstream::run_restore(server, {files, command.directory, *key}, wishes, out);
 }
 
 result<std::string> answer_backup_note(const node& server, const std::string& note) {

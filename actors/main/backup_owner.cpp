@@ -1,7 +1,6 @@
 #include "actors/main/backup_owner.hpp"
 
 #include <fcntl.h>
-#include <fmt/core.h>
 #include <grp.h>
 #include <pwd.h>
 #include <sys/stat.h>
@@ -135,21 +134,6 @@ result<void> run_as_backup_owner(const std::string& directory, pid_t server,
   const bool is_cut_off =
       ::faccessat(AT_FDCWD, existing.c_str(), X_OK, AT_EACCESS) != 0 && ::fchdir(folder) == 0;
   work(files, is_cut_off ? wanted.lexically_relative(existing).string() : directory);
-  return {};
-}
-
-result<void> check_backup_owner(const std::string& directory) {
-  if (::geteuid() == 0) return {};
-  std::vector<backup_entry> entries = backup_entries(directory);
-  if (backup_entry top{""}; ::stat(directory.c_str(), &top.about) == 0) entries.push_back(top);
-  for (const backup_entry& entry : entries) {
-    const std::string path = entry.name.empty() ? directory : directory + "/" + entry.name;
-    if (entry.about.st_uid == 0 && ::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) != 0)
-      return error{errc::unavailable,
-                   fmt::format("{} belongs to root, and this user cannot read it. If root made a "
-                               "backup there, run `sudo chown -R {} {}`",
-                               path, ::geteuid(), directory)};
-  }
   return {};
 }
 

@@ -25,8 +25,4 @@ using backup_work = std::function<void(storage::file_system& files, const std::s
 result<void> run_as_backup_owner(const std::string& directory, pid_t server,
                                  const backup_work& work);
 
-/// Returns an error with a remedy if this user cannot read the directory or a run because it
-/// belongs to root, as after `sudo troupe backup` of 0.2.0.
-result<void> check_backup_owner(const std::string& directory);
-
 } // namespace troupe

@@ -26,7 +26,7 @@ namespace troupe {
 inline constexpr std::string_view report_backup_command = "report the backup";
 inline constexpr std::size_t max_backup_report_bytes = 32 * 1024;
 
-/// The command's end. A server of 0.2.0 or earlier takes no reports.
+/// The command's end.
 class backup_reporter {
 public:
   backup_reporter(pid_t server, std::chrono::milliseconds timeout, storage::backup_scope scope);

@@ -160,10 +160,7 @@ result<std::string> ask_by(int fd, const std::string& name, pid_t server,
   if (at_command_address(::connect, fd, name, server) != 0 || credentials_of_peer(fd).pid != server)
     return failed(
         std::string(" is not a Troupe server that is ready. Run this in the server's container")
-        + (name == "reload" ? "; for nats-server or an older Troupe use --signal reload" : "")
-        + (name == "report the backup" ? "; Troupe 0.2.0 keeps no record of backups" : "")
-        + (name == "upgrade" ? "; Troupe 0.1.0 lacks this command, so upgrade that server first"
-                             : ""));
+        + (name == "reload" ? "; for nats-server use --signal reload" : ""));
   if (!argument.empty()) ::send(fd, argument.data(), argument.size(), MSG_NOSIGNAL);
   pollfd waiting{fd, POLLIN, 0};
   if (::poll(&waiting, 1, static_cast<int>(timeout.count())) <= 0)

@@ -171,9 +171,8 @@ result<http::stop_report> fetch_stop_report(const operator_command& command) {
   const auto answer = fetch_answer(command, "/stopz?accept=" + command.accepted);
   if (!answer) return answer.error();
   if (answer->status != 200 && answer->status != 503)
-    return unexpected_answer(
-        command, errc::not_found,
-        fmt::format("HTTP status {} for /stopz, which older releases lack", answer->status));
+    return unexpected_answer(command, errc::not_found,
+                             fmt::format("HTTP status {} for /stopz", answer->status));
   auto report = http::report_stop(answer->body);
   if (report || answer->status == 200) return report;
   constexpr size_t max_shown_bytes = 200;
@@ -222,9 +221,6 @@ int run_status(const operator_command& command) {
     report = fetch_status_report(command);
   }
   if (!report) return command_failed(command, report.error());
-  if (command.cluster && report->cluster == unsupported)
-    return command_failed(command, {errc::not_found, "this server's release cannot judge its "
-                                                     "cluster; ask one that is upgraded"});
   print_now(command.json ? report->json + "\n" : report->text);
   if (!command.cluster) return report->critical ? exit_critical : 0;
   if (report->cluster == incomplete) return exit_failed;

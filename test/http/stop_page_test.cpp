@@ -43,7 +43,7 @@ std::set<stop_effect> every_effect() {
   return {stop_effect::lost, stop_effect::no_quorum, stop_effect::offline};
 }
 
-/// The JSZ answer of "b" as release 0.2.0 words it, without the fields that nobody reads.
+/// The JSZ answer of "b", without the fields that nobody reads.
 std::string jsz_of_b(bool is_c_current) {
   const std::string replicas = std::string(R"("replicas":[{"name":"a","current":true},)")
                                + R"({"name":"c","current":)" + (is_c_current ? "true" : "false")

@@ -149,7 +149,7 @@ class Faults(ReplicaCase):
         for node in apart:
             node.routes = [bridge]
             node.start()
-            wait_until(lambda n=node: run_binary("cluster", "found", str(n.server.pid)).returncode == 0, "a cluster of one")
+            wait_until(lambda n=node: run_binary("cluster", "bootstrap", str(n.server.pid)).returncode == 0, "a cluster of one")
             self.cluster.await_health([node])
             self.at(node).create(node.name)
         bridge.start()

@@ -170,7 +170,7 @@ class Package(unittest.TestCase):
         self.publish_and_read(machine)
 
     def test_python_is_only_recommended(self) -> None:
-        """Release 0.1.0 needed none, and `dpkg -i` over it fetches nothing."""
+        """The server needs none, and `dpkg -i` fetches nothing."""
         named = [field for field in ("Pre-Depends", "Depends", "Recommends")
                  if "python3" in subprocess.check_output(["dpkg-deb", "--field", self.folder + "/first.deb", field], text=True)]
         self.assertEqual(named, ["Recommends"])

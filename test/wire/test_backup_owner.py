@@ -90,15 +90,13 @@ class AsRoot(BackupCase):
             self.assertEqual(finish(), 1)
         self.assertEqual([path.name for path in (outside / "moved").iterdir()], ["1.s2"])
 
-    def test_files_of_root_get_a_remedy_and_its_next_run_hands_them_over(self) -> None:
+    def test_the_next_run_of_root_hands_its_files_over(self) -> None:
         service = self.service()
         for _ in range(2):
             self.backup(self.server)
-        for path in self.to / "3.run", *self.to.glob("3.run/*"):  # as 0.2.0 left them
+        for path in self.to / "3.run", *self.to.glob("3.run/*"):
             os.chown(path, 0, 0)
-        for args in service, "--list", "--verify":
-            code, output = self.scheduled(args)
-            self.assertEqual((code, f"run `sudo chown -R {USER} {self.to}`" in output), (1, True), output)
+        self.assertEqual(self.scheduled(service)[0], 1)
         self.backup(self.server)
         self.assertEqual((self.owners(), self.scheduled(service, "--keep", 1)[0]), ({USER}, 0))
 

@@ -1,4 +1,4 @@
-"""A JetStream cluster in /jsz, /raftz, /healthz, /statusz, /metrics and /ui, and `troupe cluster found`."""
+"""A JetStream cluster in /jsz, /raftz, /healthz, /statusz, /metrics and /ui, and `troupe cluster bootstrap`."""
 
 import json
 import os
@@ -53,7 +53,7 @@ class PagesCase(StatusCase):
         wait_until(lambda: all(health(node)[0] == 200 for node in self.nodes.values()), "healthy nodes")
 
     def found(self, server: Server) -> tuple[int, str]:
-        done = run_binary("cluster", "found", str(server.pid))
+        done = run_binary("cluster", "bootstrap", str(server.pid))
         return done.returncode, (done.stdout + done.stderr).decode()
 
 

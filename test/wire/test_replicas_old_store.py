@@ -94,7 +94,7 @@ class OldStore(ReplicaCase):
     def test_a_copy_of_the_only_voter_gives_way(self) -> None:
         founder, *later = nodes = self.plan([ON] * 3)
         founder.start()
-        self.assertEqual(run_binary("cluster", "found", str(founder.server.pid)).returncode, 0)
+        self.assertEqual(run_binary("cluster", "bootstrap", str(founder.server.pid)).returncode, 0)
         self.cluster.await_health()
         self.stream(replicas=1)
         self.at(founder).store("s.a", "one")

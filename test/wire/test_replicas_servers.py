@@ -212,7 +212,7 @@ class Rescue(ServersCase):
         self.lead(nodes[0])
         self.fill(10)
         self.assertEqual(self.command("rescue", "--all")[0], 1)
-        for wrong in (["rescue", "*"], ["rescue", ""], ["rescue", "--all", "S"], ["found", "--all"], ["rescue", "--all=1"]):
+        for wrong in (["rescue", "*"], ["rescue", ""], ["rescue", "--all", "S"], ["bootstrap", "--all"], ["rescue", "--all=1"]):
             self.assertEqual(self.command(*wrong)[0], 2, wrong)
         self.assertIn("too long", self.command("rescue", "S" * 5000)[1])
         self.assertRegex(self.command("raise-level")[1], "(?s)has protocol level 3.*protocol level 2 cannot join")
