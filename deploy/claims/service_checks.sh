@@ -11,7 +11,7 @@ config=/etc/troupe/troupe.conf
 
 property() { systemctl show --value --property="$1" troupe; }
 journal() { journalctl --quiet --output=cat --unit=troupe "$@"; }
-install_package() { apt-get -qq -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold install "/opt/claim/$1.deb"; }
+install_package() { apt-get -qq -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold install --reinstall "/opt/claim/$1.deb"; }
 is_replaced() { [[ $(property MainPID) != "$1" && $(property SubState) == running ]]; }
 has_pinged_after() { (($(property WatchdogTimestampMonotonic) > $1)); }
 has_restarted_over() { (($(property NRestarts) > $1)); }
@@ -90,10 +90,10 @@ check_upgrade() {
   expect '"created"' request '$JS.API.STREAM.CREATE.ORDERS' '{"name":"ORDERS","subjects":["orders"]}'
   expect '"seq": ?1\b' request orders first
   local before
-  before=$(troupe --version)
+  before=$(property MainPID)
 
   install_package new
-  [[ $(troupe --version) != "$before" ]] || fail "both packages have the same server"
+  [[ $(property MainPID) != "$before" ]] || fail "the upgrade did not restart the server"
   cmp "/proc/$(property MainPID)/exe" /usr/bin/troupe
   systemctl is-enabled troupe
   expect '"server_name": ?"kept"' page /varz
