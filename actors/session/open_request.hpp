@@ -1,7 +1,11 @@
-// The last request that a client has been sent, until the client answers it.
+// Tracks whether a client still owes the answer to the last request that it was sent.
 //
-// Pure. Each delivery with a reply subject passes here, so a request is known by a tag of that
-// subject alone. A wrong match only lets the client wait as if it had answered.
+// The server pauses a publisher while one of its subscribers is slow. If that publisher is also a
+// service, the pause would make its callers time out. So `publisher_pacing` asks this class, and
+// pauses a client that owes an answer only briefly.
+//
+// Every delivery with a reply subject passes here, so the class keeps only a hash of that subject.
+// A collision makes the client wait as if it had answered. Pure.
 #pragma once
 
 #include <algorithm>

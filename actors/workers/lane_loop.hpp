@@ -1,4 +1,10 @@
-// The one thread of a lane whose user has the queue and works it off in steps, as commits do.
+// Runs a function, the step, on a thread of its own whenever the thread is woken or the step is
+// due. Each step returns the time at which the next one is due.
+//
+// Other lanes are thread pools that queue single jobs. Here the caller owns the queue, so that one
+// step can take all work that has gathered: the commit thread serves many streams with one sync.
+//
+// In a simulation, the simulated machine runs the steps instead of a thread.
 #pragma once
 
 #include <atomic>

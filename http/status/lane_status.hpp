@@ -15,7 +15,8 @@ using lane_list = std::span<const observe::lane_snapshot>;
 
 void find_lane_problems(lane_list lanes, observe::wall_time now, std::vector<finding>& found);
 void write_lane_metrics(metrics_writer& w, lane_list lanes);
-/// Fails while a lane is stuck that PubAcks wait for. The meta group needs only the Raft log's.
+/// Returns an error while a lane that writes messages is stuck, since no publish can be
+/// acknowledged then. With `is_meta_only`, it checks only the lane that writes the Raft log.
 result<void> check_write_lanes(lane_list lanes, bool is_meta_only);
 
 } // namespace troupe::http
