@@ -32,8 +32,6 @@ result<bool> run_with(const config::operator_command& command,
     const auto fd = open_command(std::string(operator_bus_command), *pid, command.timeout);
     if (!fd) return fd.error();
     client.emplace(jetstream::make_socket_port(*fd), command.timeout);
-    client->bus().on_exposure(
-        [&out](std::string text) { out.line({"warning", {}, {}, std::move(text)}); });
     return &*client;
   };
   if (command.name == "backup") return run_backup_command(connect, *pid, command, out);

@@ -203,9 +203,9 @@ export const closeClientButton = ({ server_id: serverId, server_name: server, ci
 const mostFailures = 20;
 
 /** @param {Redriven} result @param {string} verb */
-const tally = ({ sent = 0, failed = 0, failures = [], warning, more }, verb) => [
+const tally = ({ sent = 0, failed = 0, failures = [], more }, verb) => [
   el("p", {}, `${more ? "At least " : ""}${counted(sent, "letter")} ${verb}.`, failed > 0 && ` Staying: ${counted(failed, "letter")}.`),
-  failures.length > 0 && el("ul", {}, ...failures.map((one) => el("li", {}, `Message ${one.seq}: ${visible(one.reason)}`))), warning && note(warning)];
+  failures.length > 0 && el("ul", {}, ...failures.map((one) => el("li", {}, `Message ${one.seq}: ${visible(one.reason)}`)))];
 
 /** @param {object} request @param {Run} run */
 async function redriveAll(request, { values, show, isOpen }) {
@@ -220,7 +220,7 @@ async function redriveAll(request, { values, show, isOpen }) {
     show([...tally({ ...part, ...total }, "sent back"), part.more && !part.error && note("Going on. Close this to stop.")]);
     if (part.error) throw new ServerError(part.error.description, part.error.code);
   } while (part.more && isOpen());
-  return isOpen() && (total.failed > 0 || part.warning) ? undefined : `${counted(total.sent, "letter")} sent back`;
+  return isOpen() && total.failed > 0 ? undefined : `${counted(total.sent, "letter")} sent back`;
 }
 
 /** @param {string} title @param {object} request */

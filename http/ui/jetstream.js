@@ -6,7 +6,7 @@ import { access, send, ServerError } from "./session.js";
  * @typedef {{subject: string, seq: number, time: string, data: string, headers: [string, string][]}} Message `data` is base64.
  * @typedef {{config: import("./api.js").StreamConfig & {name: string}, total?: number,
  *   state: import("./api.js").StreamState & {subjects?: Record<string, number>}}} StreamInfo
- * @typedef {{sent?: number, origins?: Record<string, number>, failed?: number, failures?: {seq: number, reason: string}[], warning?: string,
+ * @typedef {{sent?: number, origins?: Record<string, number>, failed?: number, failures?: {seq: number, reason: string}[],
  *   more?: boolean, next?: number, last?: number, error?: {code: number, description: string}}} Redriven
  */
 

@@ -7,7 +7,6 @@
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/refusal.hpp"
-#include "protocol/release.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
 

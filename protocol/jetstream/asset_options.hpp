@@ -58,6 +58,8 @@ asset_metadata options_in_force(const consumer_config& config);
 asset_metadata options_in_force(const stream_config& config);
 /// O(log keys), for each turn.
 bool is_linearizable(const stream_config& config);
+/// Returns whether the stream has `troupe.sync=lazy`. O(log keys).
+bool is_lazy_stream(const stream_config& config);
 
 std::optional<api_error> check_options(const consumer_config& config, const stream_config& stream);
 std::optional<api_error> check_options(const stream_config& config);

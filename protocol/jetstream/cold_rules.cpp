@@ -6,7 +6,6 @@
 #include "protocol/jetstream/asset_options.hpp"
 #include "protocol/jetstream/refusal.hpp"
 #include "protocol/jetstream/value_text.hpp"
-#include "protocol/release.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe {

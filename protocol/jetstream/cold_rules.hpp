@@ -26,6 +26,8 @@ cold_rules cold_rules_of(const stream_config& config);
 std::string_view check_cold_option(std::string_view key, std::string_view value,
                                    const stream_config& config);
 
+/// Returns whether one of the two keys has an effect.
+bool is_tiered_stream(const stream_config& config);
 /// Returns whether the stream has one of the keys or has had one, and so may have cold messages.
 bool uses_cold_storage(const stream_config& config);
 /// Notes in `asked` that the stream has had a key, unless it still has one.

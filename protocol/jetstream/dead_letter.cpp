@@ -27,7 +27,8 @@ bool acts_only_once(std::string_view key) {
 }
 
 header_builder own_headers_of_letter(std::string_view block) {
-  // Then its headers of NATS are those of `published_job_headers`.
+  // A stream may still store a job that a redrive at protocol level 1 has published. Its own
+  // headers of NATS have the prefix already, and those without it were orders for that publish.
   const bool was_published =
       find_header(block, redriven_header) && find_header(block, expected_origin_header)
       && find_header(block, job_id_header).value_or("").starts_with("redrive.");
@@ -71,21 +72,6 @@ std::string redriven_headers(std::string_view letter) {
     out.add(own.starts_with("Nats-") && !acts_only_once(own) ? own : key, field->value);
   }
   return out.add(redriven_header, "true").finish();
-}
-
-std::string published_job_headers(std::string_view job, std::string_view stream,
-                                  std::string_view id) {
-  header_builder out;
-  header_cursor fields(job);
-  while (const auto field = fields.next()) {
-    // Each release drops the headers of NATS if such a job dies again.
-    if (field->key.starts_with("Nats-"))
-      out.add(std::string(own_prefix).append(field->key), field->value);
-    if (field->key != job_id_header) out.add(field->key, field->value);
-  }
-  return out.add(job_id_header, std::string("redrive.").append(id))
-      .add(expected_origin_header, stream)
-      .finish();
 }
 
 std::string original_of_letter(std::string_view letter) {

@@ -29,9 +29,6 @@ inline constexpr std::string_view dead_claimed_header = "Troupe-Dead-Claimed";
 std::string dead_letter_headers(std::string_view own, const dead_letter_origin& from);
 /// Those of the letter's job. Orders that must not act twice keep their prefix.
 std::string redriven_headers(std::string_view letter);
-/// For a job that goes back as a publish: only `stream` may store it, and only once for each `id`.
-std::string published_job_headers(std::string_view job, std::string_view stream,
-                                  std::string_view id);
 /// The same text for all letters of one message of a stream; empty if the letter does not say.
 std::string original_of_letter(std::string_view letter);
 bool is_letter_of_schedule(std::string_view letter);

@@ -1,7 +1,7 @@
 // A stream's report on the messages that the server moves out of it and into it.
 //
 // `troupe backup` asks for it with a header of STREAM.INFO, and finds it as a member of the
-// response. Release 0.1.0 ignores the header. Pure; the reader is safe on any bytes.
+// response. Pure; the reader is safe on any bytes.
 #pragma once
 
 #include <cstddef>

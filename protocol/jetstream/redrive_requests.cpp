@@ -23,6 +23,9 @@ void fields(auto& io, redrive_response& x) { io(x.letters, x.next, x.found, x.re
 
 namespace {
 
+/// The level in the mark of each body. The mark tells a response from an error in JSON.
+constexpr level_number redrive_level = 2;
+
 bool is_sound_redrive(const read_letters& x) { return is_valid_subject(x.filter); }
 bool is_sound_redrive(const find_letters& x) { return x.places.size() <= letters_per_batch; }
 bool is_sound_redrive(const drop_receipts& x) { return x.letters.size() <= letters_per_batch; }
@@ -35,11 +38,11 @@ bool is_sound_redrive(const store_jobs& x) {
 } // namespace
 
 std::string encode_redrive(const redrive_request& request) {
-  return encode_fields(request, addressed_redrive.since);
+  return encode_fields(request, redrive_level);
 }
 
 std::string encode_redrive(const redrive_response& response) {
-  return encode_fields(response, addressed_redrive.since);
+  return encode_fields(response, redrive_level);
 }
 
 std::optional<redrive_request> decode_redrive_request(std::string_view bytes) {
@@ -70,8 +73,7 @@ std::string redrive_obstacle(const stream_config& origin, std::string_view subje
   return stream()
          + (transforms ? " would transform its subject a second time"
                        : " does not take the subject " + go_quote(subject))
-         + (can_have_had_it ? "; from protocol level 2 on, --origin with --force stores it as it is"
-                            : "");
+         + (can_have_had_it ? "; --origin with --force stores it as it is" : "");
 }
 
 } // namespace troupe

@@ -2,7 +2,7 @@
 //
 //   <a value of Nats-Stream-Source> <anchor's sequence> <anchor's time> <start> <edit> <since>
 //
-// Releases up to 0.2.0 write only the header's value, and ignore what follows it. Pure.
+// A stored line may end after the header's value. Pure.
 #pragma once
 
 #include <cstdint>

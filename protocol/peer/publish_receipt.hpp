@@ -1,6 +1,6 @@
 // A leader's answers to the stamped messages of one sender: `publish_group.hpp`.
 //
-// Pure; written by `field_codec.hpp` at the level of `held_publishes`.
+// Pure; written by `field_codec.hpp` at `receipt_level`.
 #pragma once
 
 #include <chrono>
@@ -9,7 +9,13 @@
 #include <string>
 #include <vector>
 
+#include "protocol/release.hpp"
+
 namespace troupe {
+
+/// The level in the mark of each receipt, and of each stored record of a sender. It is fixed,
+/// because a sender need not belong to the stream's cluster.
+inline constexpr level_number receipt_level = 2;
 
 /// A stream with `no_ack` subscribes here too: the reply subjects of its messages belong to others,
 /// so a sender sends no errors there.

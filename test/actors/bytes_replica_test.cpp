@@ -89,8 +89,7 @@ TEST_CASE("bytes: the notes of transfers and repairs are as recorded", "[bytes]"
                  .members = {.voters = {node_id{41}, node_id{42}}, .learners = {node_id{43}}},
                  .last = stream_seq{5},
                  .log_end = log_index{6},
-                 .snapshot = "snapshot",
-                 .ids = {known_id{.id = "id", .seq = stream_seq{7}, .time = 8}}});
+                 .snapshot = "snapshot"});
   note("slice_request", slice_request{.transfer = 2,
                                       .at = log_index{3},
                                       .from = stream_seq{4},
@@ -120,7 +119,7 @@ TEST_CASE("bytes: the notes of transfers and repairs are as recorded", "[bytes]"
                                         .bytes = "bytes"});
 }
 
-TEST_CASE("bytes: the notes about pulls, ids, relays and commits are as recorded", "[bytes]") {
+TEST_CASE("bytes: the notes about pulls, relays and commits are as recorded", "[bytes]") {
   recording r("leader_notes.txt");
   const auto note = [&r](const std::string& name, const replica_note& x) { r.check(name, x); };
   note("pulls_note", pulls_note{.is_complete = true, .replies = {"a", "b"}});
@@ -141,12 +140,8 @@ TEST_CASE("bytes: the notes about pulls, ids, relays and commits are as recorded
       "pulls_note.2",
       pulls_note{.replies = {"a"}, .term = term_number{2}, .inboxes = {inbox}, .is_last = true},
       troupe::test::recorded::codec_of_level_2<replica_note, encode_note>{});
-  const ids_request request{.term = term_number{2}, .last = stream_seq{3}, .before = UINT64_MAX};
-  note("ids_request", request);
-  note("ids_note",
-       ids_note{
-           .request = request,
-           .page = {.begin = 4, .ids = {known_id{.id = "id", .seq = stream_seq{5}, .time = 6}}}});
+  note("unused_note.5", unused_note<5>{});
+  note("unused_note.6", unused_note<6>{});
   const relayed_message relayed{.subject = "subject",
                                 .reply = "reply",
                                 .payload = "payload",

@@ -6,7 +6,6 @@
 #include <list>
 #include <map>
 #include <random>
-#include <tuple>
 #include <vector>
 
 #include "test/catch.hpp"
@@ -16,8 +15,6 @@ using namespace std::chrono_literals;
 namespace troupe::jetstream {
 namespace {
 
-using listed_id = std::tuple<std::string, stream_seq, std::int64_t>;
-
 std::string hashed_form(std::string_view id) { return storage::hashed_id(storage::hash_of_id(id)); }
 
 /// Knows ids by their texts.
@@ -26,7 +23,6 @@ struct dedupe_model {
     std::string id;
     stream_seq seq;
     std::int64_t time;
-    bool has_text = false;
   };
   using position = std::list<entry>::iterator;
 
@@ -35,10 +31,9 @@ struct dedupe_model {
     if (at == newest.end() || at->second->time + window <= now) return std::nullopt;
     return at->second->seq;
   }
-  void insert(position at, const entry& one) {
+  void insert(const entry& one) {
     if (!newest.contains(one.id) || newest[one.id]->seq < one.seq)
-      newest[one.id] = all.insert(at, one);
-    newest[one.id]->has_text |= one.has_text;
+      newest[one.id] = all.insert(all.end(), one);
   }
   void erase(position at) {
     if (const auto known = newest.find(at->id); known != newest.end() && known->second == at)
@@ -70,24 +65,16 @@ struct dedupe_trial {
   std::uint64_t below(std::uint64_t end) { return random() % end; }
   std::string some_id() { return "order-with-a-long-name-" + std::to_string(below(names)); }
 
-  void add(bool is_older, stream_seq seq, std::int64_t time) {
+  void add(stream_seq seq, std::int64_t time) {
     const std::string id = some_id();
-    const bool is_text = below(4) != 0;
-    const dedupe_model::entry one{id, seq, time, is_text && keeps_texts};
-    if (is_older) {
-      table.add_older(is_text ? id : hashed_form(id), seq, time);
-      return model.insert(model.all.begin(), one);
-    }
-    table.add(is_text ? id : hashed_form(id), seq, time);
+    table.add(below(4) != 0 ? id : hashed_form(id), seq, time);
     if (model.window == 0) return;
     model.forget_old(time, 2);
-    model.insert(model.all.end(), one);
+    model.insert({id, seq, time});
   }
   void change_settings() {
     model.window = static_cast<std::int64_t>(below(4) * below(3000));
     table.set_window(nanos(model.window));
-    keeps_texts = below(2) == 0;
-    table.set_form(keeps_texts ? id_form::text : id_form::hash);
     const auto shift = static_cast<std::int64_t>(below(200)) - 100;
     table.shift_times(nanos(shift));
     for (dedupe_model::entry& one : model.all)
@@ -96,8 +83,8 @@ struct dedupe_trial {
   void step() {
     const std::uint64_t what = below(1000);
     now += static_cast<std::int64_t>(below(2));
-    if (what < 800) return add(false, stream_seq{++last}, now);
-    if (what < 990) return add(what < 950, stream_seq{1 + below(last + 1)}, now - 50);
+    if (what < 800) return add(stream_seq{++last}, now);
+    if (what < 990) return add(stream_seq{1 + below(last + 1)}, now - 50);
     if (what < 993) {
       last -= below(std::min<std::uint64_t>(last, 300) + 1);
       table.forget_after(stream_seq{last});
@@ -110,14 +97,6 @@ struct dedupe_trial {
   }
   bool agrees_on(const std::string& id) const { return table.find(id, now) == model.find(id, now); }
   void compare_all() {
-    std::vector<listed_id> listed, expected;
-    for (std::uint64_t before = UINT64_MAX; before != 0;)
-      before = table.for_page(before, 1 + below(9000),
-                              [&](const auto&... one) { listed.emplace_back(one...); });
-    for (const dedupe_model::entry& one : model.all)
-      expected.emplace_back(one.has_text ? one.id : hashed_form(one.id), one.seq, one.time);
-    std::ranges::reverse(listed);
-    REQUIRE((listed == expected));
     REQUIRE(std::ranges::all_of(model.all, [&](const auto& one) { return agrees_on(one.id); }));
     REQUIRE(table.next_due()
             == (model.all.empty() ? never : model.all.front().time + model.window + 1'000'000'000));
@@ -127,7 +106,6 @@ struct dedupe_trial {
   std::mt19937_64 random;
   std::uint64_t names, last = 0;
   std::int64_t now = 0;
-  bool keeps_texts = false;
   dedupe_table table;
   dedupe_model model;
 };

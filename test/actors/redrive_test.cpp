@@ -106,7 +106,6 @@ struct two_streams : redrive_port {
     return error{errc::not_found, "consumer not found"};
   }
   result<bool> is_taken(const std::string&, span) override { return true; }
-  bool publishes() const override { return false; }
   span now() const override { return time; }
   void pause(span rest) override { time += rest; }
 };
@@ -339,7 +338,16 @@ TEST_CASE("redrive: a job has its id and TTL again, and no order acts twice") {
   }
   const std::string job = redriven_headers(dead_letter_headers(first.finish(), origin));
   CHECK(job == expected.add("Troupe-Redriven", "true").finish());
-  for (const std::string& again : {job, published_job_headers(job, "S", "9")})
+  // As a redrive at protocol level 1 has stored it.
+  header_builder published;
+  header_cursor fields(job);
+  while (const auto field = fields.next()) {
+    if (field->key.starts_with("Nats-"))
+      published.add("Troupe-Own-" + std::string(field->key), field->value);
+    if (field->key != "Nats-Msg-Id") published.add(field->key, field->value);
+  }
+  published.add("Nats-Msg-Id", "redrive.9").add("Nats-Expected-Stream", "S");
+  for (const std::string& again : {job, published.finish()})
     CHECK(redriven_headers(dead_letter_headers(again, origin)) == job);
 }
 

@@ -150,9 +150,9 @@ TEST_CASE("handover: open atomic batches go to the replica that serves next") {
     CHECK(next.take_batches(last).empty());
   }
   SECTION("a subject must not break a protocol line") {
-    CHECK(decode_note(encode_note(first, held_publishes.since)).has_value());
+    CHECK(decode_note(encode_note(first, built_release.level)).has_value());
     first.atomic->open.back().messages.back().subject = "a b";
-    CHECK_FALSE(decode_note(encode_note(first, held_publishes.since)).has_value());
+    CHECK_FALSE(decode_note(encode_note(first, built_release.level)).has_value());
   }
 }
 

@@ -1,11 +1,10 @@
-// A transfer between two replicas' files and the recall of ids, through the encoded notes.
+// A transfer between two replicas' files, through the encoded notes.
 #include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/transfer_receiver.hpp"
 #include "actors/jetstream/replica/transfer_sender.hpp"
 #include "storage/files/memory_file_system.hpp"
@@ -31,8 +30,7 @@ struct stream_copy {
     REQUIRE(disk.make_directory(options.directory));
     stream_config config;
     config.duplicate_window = 1h;
-    auto store =
-        open_store(disk, options, config.duplicate_window, 0, clock_trust::system, id_form::text);
+    auto store = open_store(disk, options, config.duplicate_window, 0);
     auto consumers = storage::consumer_log::open_replicated(disk, options.directory, nullptr);
     REQUIRE((store && consumers));
     log = std::move(*consumers);
@@ -133,7 +131,7 @@ struct transfer_pair {
       [this](std::string_view id, stream_seq seq, std::int64_t) { ids[std::string(id)] = seq; }};
   std::chrono::nanoseconds now = 1s;
   std::size_t sent_bytes = 0;
-  level_number level = first_level;
+  const level_number level = built_release.level;
 };
 
 } // namespace
@@ -146,7 +144,7 @@ TEST_CASE("transfer: an empty replica gets messages, consumers and the ids of re
   f.catch_up();
   CHECK(f.follower.messages().size() == 5);
   CHECK(f.follower.files->consumer_count() == 1);
-  CHECK(f.ids == std::map<std::string, stream_seq>{{"removed", stream_seq{3}}});
+  CHECK(f.ids.at(storage::hashed_id(storage::hash_of_id("removed"))) == stream_seq{3});
   CHECK(f.follower.files->marks() == storage::file_marks{entry_at(7), entry_at(7)});
   f.now += 1h;
   CHECK_FALSE(f.ask());
@@ -190,9 +188,6 @@ TEST_CASE("transfer: large consumers travel in pieces of one state") {
   transfer_pair f;
   f.leader.log->create("large", std::string(3 * piece_sender::piece_bytes, 'x'), 0);
   f.seal();
-  CHECK(std::holds_alternative<head_note>(f.exchange()));
-  f.level = pieced_transfers.since;
-  f.now = f.receiver.next_due();
   const auto first = std::get<note_piece>(f.exchange());
   CHECK(first.bytes.size() == piece_sender::piece_bytes);
   f.receive(first);
@@ -349,18 +344,15 @@ TEST_CASE("transfer: a malformed slice or snapshot is an error, and installs not
   CHECK(f.follower.files->marks() == storage::file_marks{});
 }
 
-TEST_CASE(
-    "transfer: at level 2 bounded slices bring all ids, also those before the first message") {
+TEST_CASE("transfer: bounded slices bring all ids, also those before the first message") {
   constexpr std::uint64_t last = 20'000;
   transfer_pair f;
-  f.level = copied_ids.since;
   for (stream_copy* one : {&f.leader, &f.follower})
     one->core->store().remove_before(stream_seq{last + 1}).value();
   for (std::uint64_t seq = 1; seq <= last; ++seq)
     f.leader.core->add_id(std::to_string(seq), stream_seq{seq}, 1);
   f.seal();
   f.receive(f.exchange());
-  CHECK(f.receiver.head().ids.empty());
   std::size_t slices = 0;
   for (; !f.receiver.is_installed(); ++slices) {
     f.receive(f.exchange());
@@ -392,98 +384,4 @@ TEST_CASE("ids: an unconfirmed clock lets the store forget only after its own st
   core.append(own, day, none);
   REQUIRE_FALSE(core.tidy(2 * day));
   CHECK(core.store().ids().ledger().forgotten() == stream_seq{2});
-}
-
-TEST_CASE("recall: the last id goes out as a text if that is known") {
-  constexpr stream_seq last{1};
-  const std::string hashed = storage::hashed_id(storage::hash_of_id("order"));
-  stream_copy copy;
-  copy.core->store().skip(1, 1);
-  for (const std::string& id : {hashed, std::string("order"), hashed})
-    copy.core->add_older_id({id, last, 1});
-  const id_page page = copy.core->ids_without_message(last, UINT64_MAX, SIZE_MAX);
-  REQUIRE_FALSE(page.ids.empty());
-  for (const known_id& one : page.ids)
-    CHECK(one.id == "order");
-}
-
-TEST_CASE("recall: a follower gets each id up to its last message, over a lossy link") {
-  constexpr std::uint64_t applied = 8000;
-  stream_copy leader, follower;
-  std::uint64_t last = 0;
-  const auto publish = [&](std::uint64_t count) {
-    for (; count > 0; --count, ++last) {
-      leader.core->store().append("a", {}, {}, 1);
-      leader.core->add_id(std::to_string(last), stream_seq{last + 1}, 1);
-      REQUIRE(leader.core->store().remove(stream_seq{last + 1}));
-    }
-  };
-  CHECK_FALSE(answer_recall({{}, stream_seq{applied}}, *leader.core));
-  publish(applied);
-  id_recall recall(stream_seq{applied});
-  const raft::term_number term{1};
-  std::size_t pages = 0;
-  for (std::chrono::nanoseconds now{}; !recall.is_done() && pages < 10; ++pages) {
-    publish(1000);
-    const auto lost = recall.take_request(sending_node, term, now);
-    REQUIRE(lost);
-    CHECK_FALSE(recall.take_request(sending_node, term, now + 100ms));
-    now = recall.next_due();
-    CHECK(recall.take_request(sending_node, term, now) == lost);
-    const std::string note =
-        encode_note(answer_recall(lost.value_or(ids_request{}), *leader.core).value_or(ids_note{}),
-                    first_level);
-    for (int copy = 0; copy < 2; ++copy)
-      recall.on_note(sending_node, std::get<ids_note>(transfer_pair::decoded(note)),
-                     *follower.core);
-  }
-  CHECK((recall.is_done() && pages > 1));
-  CHECK(follower.core->ids_without_message(stream_seq{last}, UINT64_MAX, SIZE_MAX).ids.size()
-        == applied);
-}
-
-TEST_CASE("recall: it begins anew with the next leader, and ignores other answers") {
-  stream_copy follower;
-  CHECK(id_recall({}).is_done());
-  id_recall recall(stream_seq{9});
-  const auto ask = [&](std::uint64_t term) {
-    return recall.take_request(sending_node, raft::term_number{term}, 0s).value_or(ids_request{});
-  };
-  recall.on_note(sending_node, {ask(1), {5, {}}}, *follower.core);
-  const ids_request old = ask(1), next = ask(2);
-  CHECK(old.before == 5);
-  CHECK(next == ids_request{raft::term_number{2}, stream_seq{9}});
-  recall.on_note(sending_node, {old, {}}, *follower.core);
-  recall.on_note(receiving_node, {next, {}}, *follower.core);
-  CHECK_FALSE(recall.is_done());
-  recall.on_note(sending_node, {next, {0, {{"not committed", stream_seq{10}, 1}}}}, *follower.core);
-  CHECK(recall.is_done());
-  CHECK(follower.core->ids_without_message(stream_seq{10}, UINT64_MAX, SIZE_MAX).ids.empty());
-}
-
-TEST_CASE("recall: an id keeps its position, and an earlier use does not replace it") {
-  dedupe_table ids(10ns, id_form::text);
-  ids.add("a", stream_seq{2}, 1);
-  ids.add("b", stream_seq{3}, 5);
-  ids.add("c", stream_seq{4}, 6);
-  ids.add_older("c", stream_seq{1}, -9);
-  CHECK(ids.find("c", 7) == stream_seq{4});
-  std::string seen;
-  const auto see = [&](const std::string& id, stream_seq, std::int64_t) { seen += id; };
-  const std::uint64_t next = ids.for_page(UINT64_MAX, 1, see);
-  ids.add("d", stream_seq{5}, 12);
-  ids.add_older("z", stream_seq{1}, 4);
-  CHECK(ids.for_page(next, SIZE_MAX, see) == 0);
-  CHECK(seen == "cbz");
-  ids.forget_after(stream_seq{4});
-  CHECK((ids.find("z", 12) && !ids.find("d", 12)));
-}
-
-TEST_CASE("recall: a silent peer is asked ever more rarely, and given up") {
-  id_recall recall(stream_seq{9});
-  std::chrono::nanoseconds now{};
-  unsigned requests = 0;
-  for (; requests < 100 && recall.take_request(sending_node, raft::term_number{1}, now); ++requests)
-    now = recall.next_due();
-  CHECK((recall.is_done() && requests == 6 && now > 30s));
 }

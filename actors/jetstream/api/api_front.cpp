@@ -61,8 +61,8 @@ api_gate& api_front::gate_of(const std::string& account, std::string_view stream
 bool api_front::submit(api_call call, const api_request_ptr& request) {
   const request_route& route = request->route;
   // The node that was chosen for a restore makes its reservation.
-  const bool needs_ticket = call == api_call::stream_restore && route.deadline.count() != 0
-                            && !route.restore && identity().level.get() >= reserved_restores.since;
+  const bool needs_ticket =
+      call == api_call::stream_restore && route.deadline.count() != 0 && !route.restore;
   if (to_router_ && (route.purpose == request_purpose::as_asked || needs_ticket))
     return route_again(call, request);
   if (!queue_.enter(call, *request)) return false;

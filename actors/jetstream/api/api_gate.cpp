@@ -319,7 +319,7 @@ void api_gate::admit(api_request entering, std::string_view headers, std::string
     request->reply = answer_subject(front_.identity().node, home_.index(), "0");
   // Its body is no JSON, and may have a message of any size.
   const bool redrives = what.call == api_call::stream_redrive;
-  if (redrives && (!route.is_operator() || front_.identity().level.get() < addressed_redrive.since))
+  if (redrives && !route.is_operator())
     return front_.respond(request,
                           error_response(what.call, make_api_error(api_errc::bad_request)));
   if (body.size() > max_request_bytes && !redrives) body = trimmed_request(body);
@@ -351,10 +351,7 @@ bool api_gate::forward(raft::node_id to, raft::incarnation start, const api_requ
   routing::account& in = is_detour ? *front_.identity().system_account : *request->account;
   const request_route& route = request->route;
   const std::string subject = forward_subject(to);
-  level_number level = front_.identity().level.get();
-  // The node that has sent it here knew of that level first.
-  if (route.is_operator() && request->producer.is_remote())
-    level = std::max(level, private_transfers.since);
+  const level_number level = front_.identity().level.get();
   const request_sender sender =
       route.is_operator() && is_detour ? request_sender::detoured_command : route.sender;
   std::string headers = forwarded_headers(*request, front_.identity().cluster);

@@ -54,7 +54,7 @@ revocation_client::watched_account& revocation_client::watch(const routing::acco
 
 void revocation_client::add(const routing::account_ptr& account, routing::rights_change change) {
   if (!change.may_differ) {
-    // A consumer of release 0.2.0 has the owner of the rights that it was created with.
+    // A consumer that is stored without a user has the owner of the rights at its creation.
     for (const role_rights_ptr& earlier : account->scopes().known_rights(change.identity))
       if (earlier->streams != change.before->streams)
         revoke(account, {change.identity, earlier, change.after});

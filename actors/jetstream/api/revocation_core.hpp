@@ -1,7 +1,6 @@
 // Deletes the own consumers that their users' rights no longer cover: lists the account's streams,
 // then those consumers on each, and deletes them. Lists of consumers and deletions carry a scope
-// with `selects_lost`, so they cannot touch another consumer of the same name. A leader of release
-// 0.2.0 selects all consumers of the former owner, which it would no longer serve either.
+// with `selects_lost`, so they cannot touch another consumer of the same name.
 //
 // One call at a time. Pure.
 #pragma once

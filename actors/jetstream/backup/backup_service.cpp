@@ -172,7 +172,6 @@ void backup_service::receive(const restore_job_ptr& job, const std::shared_ptr<v
   if (place) job->place = *place;
   if (job->meta.id != 0) job->opener = parts_.storage->opener;
   job->cold = parts_.tools->cold;
-  job->ids = id_form_of(*parts_.tools);
   if (place && of.is_open && run(admission, {{of.it->name(), job->config.name}, work, fail}))
     return receiving_.push_back(job);
   const std::string_view why = of.is_open ? too_many_transfers : jetstream_stops;
@@ -186,8 +185,7 @@ void backup_service::end_restore(const restore_job_ptr& job,
   job->usage.reset();
   // A migration may have deleted the original, and holds its publishers only for a while.
   const bool awaits_catalog = !job->failure && is_in_domain()
-                              && job->of.request->route.purpose != request_purpose::migration
-                              && parts_.tools->cluster->level.get() >= held_publishes.since;
+                              && job->of.request->route.purpose != request_purpose::migration;
   slot_orders::end_restore order{job->id, !job->failure,
                                  job->meta.id == 0 ? job->place.files : nullptr, awaits_catalog};
   order.has_cold = job->meta.has_cold;

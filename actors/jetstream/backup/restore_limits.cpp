@@ -3,6 +3,7 @@
 #include "actors/jetstream/cold/cold_upload.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/dead_letter.hpp"
 #include "protocol/jetstream/level_rules.hpp"
 #include "protocol/jetstream/own_consumers.hpp"

@@ -25,7 +25,6 @@ struct restore_job {
   std::shared_ptr<cold_tools> cold; // may be null
   // A migration keeps its copy open, and leaves it to the stream's first actor.
   std::shared_ptr<storage::file_opener> opener;
-  id_form ids = id_form::hash;
   std::shared_ptr<prepared_store> prepared;
 
   bool has_begun = false; // the request is answered

@@ -17,7 +17,7 @@ stream_seq activity_key(storage::consumer_number of, activity what) {
   return stream_seq{2 * value(of) + static_cast<std::uint64_t>(what)};
 }
 
-/// The fence of all names. A leader of release 0.2.0 keeps no fences, and drops this one.
+/// The fence of all names. A stored entry without it has kept no fences.
 constexpr stream_seq common_fence_key{std::uint64_t{1} << 40};
 
 /// Beyond that the lowest fence of a name joins the common one.
@@ -33,7 +33,7 @@ activity_log::activity_log(storage::consumer_log* log, const storage::log_conten
   const auto own = stored.metadata.find_marks(storage::metadata_kind::active);
   if (!own) return;
   entry_ = own->entry;
-  // A leader of an older release may have removed, replaced or reset a consumer meanwhile.
+  // Stored marks may be of a consumer that has since been removed, replaced or reset.
   std::map<std::uint64_t, std::int64_t> created;
   for (const storage::stored_consumer& one : stored.consumers)
     if (one.state.delivered.consumer != storage::consumer_seq{})

@@ -1,5 +1,5 @@
 // Keeps the times of each consumer's last delivery and last ack for the next leader, as marks in
-// `stream_metadata`. Releases that do not know it carry it along.
+// `stream_metadata`.
 //
 // It also keeps the *fences*: a consumer that is reset or created again repeats its ack subjects,
 // up to the highest sequence that was delivered under its name before.

@@ -32,7 +32,7 @@ consumer_edit consumer_keeper::empty_edit() const {
 }
 
 void consumer_keeper::start() {
-  if (p_.setup.place.id == 0 || p_.setup.tools->cluster->level.get() < kept_consumers.since) return;
+  if (p_.setup.place.id == 0) return;
   has_started_ = true;
   p_.consumers.watch(this);
   const std::size_t before = p_.consumers.public_count();
@@ -50,13 +50,7 @@ void consumer_keeper::begin_turn() {
 }
 
 void consumer_keeper::end_turn() {
-  if (!has_started_) {
-    // Nothing wakes a stream when the level rises.
-    if (p_.setup.place.id != 0 && p_.consumers.public_count() > 0)
-      p_.alarm.not_after(now() + std::chrono::seconds(1));
-    return;
-  }
-  if (!core_.wants_edit()) return;
+  if (!has_started_ || !core_.wants_edit()) return;
   if (now() < retry_at_) return p_.alarm.not_after(retry_at_);
   if (failures_ > 0 && board().revision(empty_edit()) != core_.revision()) {
     core_.compare(board().list(empty_edit()));

@@ -4,7 +4,7 @@
 // An edit leaves only once the stream has committed the turn that made it. So it shows committed
 // consumers, and a deposed leader cannot build on a revision of its successor.
 //
-// Part of the stream's service. Idle until the stream is in a catalog of level 2.
+// Part of the stream's service. Idle until the stream is in a catalog.
 #pragma once
 
 #include <memory>

@@ -20,7 +20,7 @@ void job_exclusions::load(const storage::log_content& stored, const storage::str
       for (const storage::stored_consumer& any : stored.consumers)
         by_name[any.name] = &any;
     const std::string& name = one.entry.key();
-    // An older release may have replaced the consumer, or delivered these jobs.
+    // A stored entry may be of a replaced consumer, or name jobs that are delivered.
     const auto consumer = by_name.find(name);
     entry its{one.entry};
     if (consumer != by_name.end() && consumer->second->created == one.entry.created()

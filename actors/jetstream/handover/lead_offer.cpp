@@ -10,7 +10,7 @@
 namespace troupe::jetstream {
 
 void lead_offer::advance(bool is_serving) {
-  if (std::exchange(owes_note_, false) && member_.level() >= spreading_leaders.since)
+  if (std::exchange(owes_note_, false))
     for (const raft::peer_status& peer : member_.peers())
       member_.send_note(peer.node, encode_note(step_down_note{member_.term()}, member_.level()));
   if (member_.leader() != raft::node_id{}) origin_.on_leader(member_.term());

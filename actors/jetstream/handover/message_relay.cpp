@@ -99,7 +99,7 @@ void message_relay::announce(raft::node_id successor) {
   relay_note note = core_.first_note();
   note.batches = batches_;
   const level_number level = member_.level();
-  std::size_t passed = note.atomic && level >= held_publishes.since ? note.atomic->open.size() : 0;
+  std::size_t passed = note.atomic ? note.atomic->open.size() : 0;
   // A full port still has room for a small note.
   if (!member_.send_note(successor, encode_note(note, level)) && passed > 0) {
     passed = 0;
@@ -219,7 +219,7 @@ void message_relay::pass_on(raft::node_id successor) {
   // A leader between this one and the successor may have taken further messages.
   const bool moves = has_senders_ && is_unseen(successor)
                      && value(member_.term()) / step == value(core_.term()) / step + 1;
-  if (is_unseen(successor) || member_.level() < held_publishes.since)
+  if (is_unseen(successor))
     core_.remove_stamps([&](const relayed_message& m) {
       return moves && !m.subject.starts_with(probe_prefix) && s_.service.inlet().take_over(m.stamp);
     });

@@ -94,7 +94,7 @@ private:
     const bool is_replica = job_.config.num_replicas > 1;
     auto messages =
         open_stream_store(*job_.place.files, std::move(options), job_.config,
-                          "Stream " + job_.of.label(), is_replica, job_.ids, [this] { keep_up(); });
+                          "Stream " + job_.of.label(), is_replica, [this] { keep_up(); });
     if (!messages) return messages.error();
     prepared_ = std::make_shared<prepared_store>(
         prepared_store{job_.place.files, std::move(*messages), is_replica});

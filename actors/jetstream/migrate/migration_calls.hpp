@@ -22,7 +22,7 @@ inline std::string desk_subject(raft::node_id node) {
   return std::string(raft::subject_prefix) + "M." + raft::to_text(node);
 }
 
-/// In the stream's account. Without `private_transfers` a copy answers only to a public inbox.
+/// In the stream's account.
 inline constexpr std::string_view copy_answer_prefix = "$NRG.T.CA.";
 
 struct sequence_span {
@@ -53,7 +53,7 @@ enum class desk_step : std::uint8_t {
   check = 5,   // the hold is unbroken
   release = 6, // to this cluster's streams
   end = 7,     // to whoever takes it
-  locate = 8,  // refuse unless the streams can start here; only to nodes that speak level 3
+  locate = 8,  // refuse unless the streams can start here
 };
 
 struct desk_order {
@@ -133,18 +133,18 @@ void fields(auto& io, desk_answer& x) { io(x.refusal, x.may_repeat, x.acks); }
 void fields(auto& io, consumer_mark& x) { io(x.consumer, x.stream); }
 void fields(auto& io, consumer_summary& x) {
   io(x.delivered, x.floor, x.pending);
-  io.since(migrated_jobs.since, x.redelivered);
+  io.since(2, x.redelivered);
 }
 void fields(auto& io, moved_consumer& x) { io(x.name, x.config, x.created, x.summary, x.acked); }
 void fields(auto& io, copy_order& x) { io(x.step, x.last, x.consumers, x.source_checkpoint); }
 void fields(auto& io, repeated_messages& x) {
   io(x.consumer, x.count);
-  io.since(migrated_jobs.since, x.oldest);
+  io.since(2, x.oldest);
 }
 void fields(auto& io, failed_jobs& x) { io(x.consumer, x.kept, x.awaited, x.shared, x.unnamed); }
 void fields(auto& io, copy_report& x) {
   io(x.failure, x.messages, x.bytes, x.last, x.behind, x.is_following, x.is_near, x.repeats);
-  io.since(migrated_jobs.since, x.failed);
+  io.since(2, x.failed);
 }
 
 } // namespace troupe::jetstream

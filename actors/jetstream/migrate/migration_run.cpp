@@ -221,14 +221,6 @@ private:
     return moved_ > before;
   }
 
-  bool keeps_failed_jobs(const planned_stream& stream) const {
-    if (run_.port.level() >= migrated_jobs.since) return true;
-    const auto all = foreign_api(run_.port, stream.account).consumers(stream.config.name);
-    return all && std::ranges::none_of(*all, [](const foreign_consumer& one) {
-             return may_have_failed_jobs(one.config, one.summary);
-           });
-  }
-
   bool may_move(const planned_stream& one) const {
     const std::string& name = one.config.name;
     if (!can_be_probed(one.config)) {
@@ -246,12 +238,6 @@ private:
             one.account, name,
             "nats-server does not tell how far its sources have come, so finished messages "
             "may come again. Upgrade it to 2.15, or move with a stop"))
-      return false;
-    if (!keeps_failed_jobs(one)
-        && !run_.accepts(
-            one.account, name,
-            "it may have failed jobs, which are LOST at this cluster's protocol level. Run "
-            "`troupe cluster upgrade`"))
       return false;
     move_session session(run_, one.account);
     if (!session.order(desk_step::prepare, survey_patience)) return true; // the move says why

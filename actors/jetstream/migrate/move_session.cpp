@@ -26,12 +26,6 @@ error silent_member_error(const cluster_member& node) {
   return refusal_of(node, "it does not answer: it is down, or lacks `migrate: true`");
 }
 
-/// Returns whether the node knows the step `locate`. An earlier release takes it for `renew`.
-bool can_locate(const cluster_member& node) {
-  constexpr level_number locate_since = 3;
-  return node.level >= locate_since;
-}
-
 } // namespace
 
 bool run_parts::accepts(const std::string& account, const std::string& stream,
@@ -130,7 +124,6 @@ result<void> move_session::release(const std::vector<moving_stream>& streams,
   for (std::vector<cluster_member> left = nodes_;; run_.port.pause(ask_again_after)) {
     const auto answers = ask(left, desk_step::release, streams, probe_patience);
     const std::vector<cluster_member> asked = std::exchange(left, {});
-    // A node of 0.2.0 refuses for good once its hold has ended.
     for (std::size_t n = 0; n < asked.size(); ++n) {
       if (answers[n] ? answers[n]->may_repeat : answers[n].error().code == errc::io_failed)
         left.push_back(asked[n]);
@@ -142,30 +135,24 @@ result<void> move_session::release(const std::vector<moving_stream>& streams,
 }
 
 result<std::vector<cluster_member>> move_session::holders_of(const moving_stream& stream) {
-  std::vector<cluster_member> asked, unasked, out;
-  for (const cluster_member& node : nodes_)
-    (can_locate(node) ? asked : unasked).push_back(node);
-  const auto answers = ask(asked, desk_step::locate, {stream}, desk_patience);
-  for (std::size_t n = 0; n < asked.size(); ++n) {
-    if (!answers[n]) return silent_member_error(asked[n]);
-    if (answers[n]->refusal.empty()) out.push_back(asked[n]);
+  std::vector<cluster_member> out;
+  const auto answers = ask(nodes_, desk_step::locate, {stream}, desk_patience);
+  for (std::size_t n = 0; n < nodes_.size(); ++n) {
+    if (!answers[n]) return silent_member_error(nodes_[n]);
+    if (answers[n]->refusal.empty()) out.push_back(nodes_[n]);
   }
-  return out.empty() ? unasked : out;
+  return out;
 }
 
 result<void> move_session::check_holders(std::vector<cluster_member> holders,
                                          const moving_stream& stream) {
   if (const auto listed = run_.node.shared().tools->cluster->board->find(name_, stream.name))
     std::erase_if(holders, [&](const auto& one) { return !has_node(listed->peers, one.id); });
-  // The answer to `renew` shows only that the node has a route.
-  const bool is_located = std::ranges::all_of(holders, can_locate);
-  const auto answers =
-      ask(holders, is_located ? desk_step::locate : desk_step::renew, {stream}, probe_patience);
+  const auto answers = ask(holders, desk_step::locate, {stream}, probe_patience);
   for (std::size_t n = 0; n < holders.size(); ++n) {
     if (!answers[n] && answers[n].error().code != errc::io_failed)
-      return refusal_of(holders[n], std::string(is_located ? "it had" : "it may have")
-                                        + " the copy, and has left the cluster. Start it");
-    if (is_located && answers[n] && !answers[n]->refusal.empty())
+      return refusal_of(holders[n], "it had the copy, and has left the cluster. Start it");
+    if (answers[n] && !answers[n]->refusal.empty())
       return refusal_of(holders[n], answers[n]->refusal);
   }
   return {};
@@ -195,9 +182,7 @@ result<std::string> move_session::begin_copy(const stream_config& config, std::i
 result<copy_report> move_session::order_copy(const std::string& subject, const copy_order& order,
                                              nanos patience) {
   const bus_request request{account(), subject, {}, encode_fields(order, run_.port.level())};
-  const auto answer = run_.port.level() >= private_transfers.since
-                          ? run_.port.ask_privately(copy_answer_prefix, {request}, patience).front()
-                          : run_.port.ask(request, patience);
+  const auto answer = run_.port.ask_privately(copy_answer_prefix, {request}, patience).front();
   auto report = answer ? decode_fields<copy_report>(*answer) : std::nullopt;
   if (!report) return error{errc::io_failed, "the server that copies it does not answer"};
   if (!report->failure.empty()) return error{errc::unavailable, report->failure};

@@ -41,9 +41,8 @@ public:
   /// with each renewal from then on.
   result<void> release(const std::vector<moving_stream>& streams,
                        const std::function<result<void>()>& go_on);
-  /// Returns the node that has the copy of this stream. If none reports it, returns all nodes below
-  /// level 3, which cannot be asked. A silent node is an error: as a guess, it would later count as
-  /// having lost the copy.
+  /// Returns the nodes that report the copy of this stream. A silent node is an error: as a guess,
+  /// it would later count as having lost the copy.
   result<std::vector<cluster_member>> holders_of(const moving_stream& stream);
   /// Returns an error if one of these nodes has lost its route or its copy. Silence is no such
   /// proof. Once the catalog has the stream, only its peers count.

@@ -20,7 +20,7 @@ void copy_taken_fields(const stream_config& from, stream_config& to) {
   to.allow_direct = from.allow_direct;
   to.mirror_direct = from.mirror_direct;
   to.no_ack = from.no_ack;
-  if (from.max_msg_size > 0) to.max_msg_size = from.max_msg_size; // a mark of 0.1.0 has none
+  if (from.max_msg_size > 0) to.max_msg_size = from.max_msg_size; // a stored mark may lack it
 }
 
 } // namespace

@@ -68,11 +68,6 @@ result<foreign_stream> api_client::stream(const std::string& name) {
   return body ? read_foreign_stream(*body) : body.error();
 }
 
-result<std::vector<foreign_consumer>> api_client::consumers(const std::string& stream) {
-  return read_foreign_consumers(
-      [&](std::uint64_t offset) { return call(consumer_list_query(stream, offset)); });
-}
-
 result<storage::packed_archive::byte_source> api_client::snapshot(const std::string& stream,
                                                                   std::uint64_t from) {
   // An attempt whose answer was lost may send chunks too, so each has a subject of its own.

@@ -38,7 +38,6 @@ public:
   result<std::string> call(const api_query& query);
   result<std::vector<std::string>> stream_names();
   result<foreign_stream> stream(const std::string& name);
-  result<std::vector<foreign_consumer>> consumers(const std::string& stream);
   /// The bytes of an archive with the messages from `from` on; 0: all. It ends the one before.
   result<storage::packed_archive::byte_source> snapshot(const std::string& stream,
                                                         std::uint64_t from);

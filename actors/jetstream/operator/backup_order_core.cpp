@@ -19,8 +19,6 @@ void backup_order_core::on_saved(const account_stream& id, saved_end end) {
   progress& its = progress_[id];
   its.saved = end;
   ++its.saves;
-  const auto seen = streams_.find(id);
-  its.is_saved_uncounted = seen != streams_.end() && seen->second.moves.redrive_mark.empty();
   its.saved_at = its.complete_at = its.redrives_complete_at = ++now_;
 }
 
@@ -59,8 +57,7 @@ void backup_order_core::compare(progress& its, const surveyed_stream& before,
     its.redrive_left_at = now_;
   if (now.created != its.saved.created) return;
   if (now.last == its.saved.last) its.complete_at = its.redrives_complete_at = now_;
-  if (!its.is_saved_uncounted && !moves.redrive_mark.empty()
-      && moves.last_redriven <= its.saved.last)
+  if (!moves.redrive_mark.empty() && moves.last_redriven <= its.saved.last)
     its.redrives_complete_at = now_;
 }
 

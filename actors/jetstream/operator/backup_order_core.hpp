@@ -59,8 +59,7 @@ private:
     saved_end saved;
     unsigned saves = 0;
     bool is_chosen = false, is_dropped = false;
-    bool is_seen = false;            // in the last survey
-    bool is_saved_uncounted = false; // below the level at which it counts redriven jobs
+    bool is_seen = false; // in the last survey
     tick saved_at = 0;
     /// Since the snapshot, no message had arrived by then; no redriven one.
     tick complete_at = 0, redrives_complete_at = 0;

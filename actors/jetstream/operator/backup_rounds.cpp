@@ -53,12 +53,6 @@ private:
     if (!names) return false;
     for (const std::string& name : *names)
       if (!server_.is_broken()) survey_stream({account, name}, found);
-    if (is_first_ && only_.has_account(account) && names->size() > 1
-        && uncounted_.contains(account))
-      target_.warn(
-          account,
-          "below protocol level 2, a job that is redriven or dies during this run may be in none "
-          "of the saved streams. Run no redrive meanwhile, or finish the upgrade first");
     return true;
   }
 
@@ -70,7 +64,6 @@ private:
       core_.on_saved_earlier(id, {saved->created, saved->last_seq});
     if (is_first_ && is_chosen) core_.choose(id);
     if (auto its = inspect(id)) {
-      if (its->moves.redrive_mark.empty()) uncounted_.insert(id.account);
       found.emplace(id, std::move(*its));
     } else if (is_first_ && is_chosen) {
       core_.drop(id);
@@ -87,27 +80,10 @@ private:
         server_.call(moves_query(id.name, held_.contains(id) ? hold_moves : report_moves));
     auto info = body ? read_foreign_stream(*body) : body.error();
     if (!info) return info.error();
-    const api_response response(*body);
-    std::optional<move_report> moves = read_move_report(response);
-    if (!moves && response.at("/cluster/raft_group").exists() && !info->has_group)
-      return error{errc::unavailable, "it has no leader"};
-    if (!moves && response.at("/state/consumer_count").number() > 0)
-      moves = moves_by_consumers(id.name);
+    std::optional<move_report> moves = read_move_report(api_response(*body));
+    if (!moves) return error{errc::unavailable, "it has no leader"};
     return surveyed_stream{std::move(info->config), info->created, info->state.messages,
-                           info->state.last, std::move(moves).value_or(move_report{})};
-  }
-
-  /// Below protocol level 2 another server gives no report.
-  move_report moves_by_consumers(const std::string& stream) {
-    move_report out;
-    if (const auto consumers = server_.consumers(stream)) {
-      for (const foreign_consumer& one : *consumers)
-        out.add(one.config);
-    } else {
-      out.letter_subjects.add(">");
-      out.copying_accounts.add(">");
-    }
-    return out;
+                           info->state.last, std::move(*moves)};
   }
 
   void take(const backup_order_core::step& step) {
@@ -134,7 +110,6 @@ private:
   backup_order_core core_;
   std::optional<std::string> entered_;
   std::set<account_stream> held_;
-  std::set<std::string> uncounted_; // accounts with a stream that does not count redrives
   bool is_first_ = true;            // survey
 };
 

@@ -26,7 +26,6 @@ public:
   virtual void on_failure(const account_stream& id, const error& why) = 0;
   /// Without a name: the whole account.
   virtual void fail(const account_stream& id, const error& why) = 0;
-  virtual void warn(const std::string& account, std::string text) = 0;
 
 protected:
   ~backup_target() = default;

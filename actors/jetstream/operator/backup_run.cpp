@@ -82,10 +82,6 @@ private:
     out_.line({"failed", id.account, id.name, why.context});
   }
 
-  void warn(const std::string& account, std::string text) override {
-    out_.line({"warning", account, {}, std::move(text)});
-  }
-
   void drop_if(const std::function<bool(const saved_stream&)>& is_gone) {
     std::erase_if(streams_, [&](const auto& one) {
       if (!is_gone(one.second)) return false;

@@ -24,8 +24,8 @@ struct bus_frame {
   std::string subject{}, reply{}, headers{}, body{};
 };
 
-/// The `body` of the `done` for an `enter`: whether clients can read along. 0.1.0 sends none.
-inline constexpr std::string_view private_session = "private", exposed_session = "exposed";
+/// The `body` of the `done` for an `enter`: the server's word that no client can read along.
+inline constexpr std::string_view private_session = "private";
 
 void fields(auto& io, bus_frame& x) { io(x.what, x.subject, x.reply, x.headers, x.body); }
 

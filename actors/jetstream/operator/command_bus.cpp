@@ -87,12 +87,9 @@ result<void> command_bus::enter(const std::string& account) {
   const auto privacy =
       order({.what = bus_frame::kind::enter, .subject = prefix_ + "*", .body = account});
   if (!privacy) return privacy.error();
-  if (*privacy == private_session || !warn_) return {};
-  const std::string remedy = privacy->empty() ? "the server runs this release"
-                                              : "`troupe cluster upgrade` has raised the level";
-  std::exchange(warn_, nullptr)("This transfer is NOT private: until " + remedy
-                                + ", clients and streams on _TROUPE.> or $JS.> can get its data");
-  return {};
+  if (*privacy == private_session) return {};
+  return failure_.emplace(error{errc::io_failed, "the server cannot keep this transfer private; "
+                                                 "use the `troupe` of the server's own release"});
 }
 
 command_bus::inbox_ptr command_bus::open_inbox(const std::string& subject) {

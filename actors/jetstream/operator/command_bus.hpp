@@ -37,8 +37,6 @@ public:
   bool is_broken() const { return failure_.has_value(); }
   result<std::vector<std::string>> accounts();
   result<void> enter(const std::string& account);
-  /// Called once, with a warning, if the server cannot keep clients from reading along.
-  void on_exposure(std::function<void(std::string)> warn) { warn_ = std::move(warn); }
 
   /// For `listen`.
   std::string new_subject() { return new_reply() + ".chunks"; }
@@ -64,7 +62,6 @@ private:
   bus_inbox done_; // the answers to orders
   std::uint64_t replies_ = 0;
   std::optional<error> failure_;
-  std::function<void(std::string)> warn_;
 };
 
 } // namespace troupe::jetstream

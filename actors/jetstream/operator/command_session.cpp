@@ -42,9 +42,6 @@ public:
   bool has_snapshot_ended() const { return has_snapshot_ended_; }
 
 private:
-  /// Below that level a node that gets a request cannot learn that it is an operator's.
-  bool is_private() const { return front_->identity().level.get() >= private_transfers.since; }
-
   void pass_on(const routing::internal_message& m, std::size_t prefix_bytes) {
     if (m.reply.empty() && m.subject.substr(prefix_bytes) == snapshot_) has_snapshot_ended_ = true;
     to_command_({bus_frame::kind::message, m.subject.substr(prefix_bytes), m.reply,
@@ -76,8 +73,7 @@ private:
     client_->subscribe_private(account_, std::string(answer_prefix) + "*." + filter, {},
                                take_answer);
     subscribe_to_transfers(filter);
-    to_command_({.what = bus_frame::kind::done,
-                 .body = std::string(is_private() ? private_session : exposed_session)});
+    to_command_({.what = bus_frame::kind::done, .body = std::string(private_session)});
   }
 
   void listen(const std::string& subject) {
@@ -85,8 +81,6 @@ private:
     has_snapshot_ended_ = false;
     for (const std::uint64_t number : std::exchange(chunks_, subscribe_to_transfers(subject)))
       client_->unsubscribe(number);
-    if (!is_private() && !is_private_subject(subject))
-      chunks_.push_back(subscribe(account_, {}, subject));
     to_command_({bus_frame::kind::done});
   }
 

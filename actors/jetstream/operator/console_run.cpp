@@ -334,7 +334,6 @@ std::string console_run::send_letters(const redrive_wishes& wishes) {
                 redrive_result(wishes, ok, core.sent(), failed));
   w.end_array();
   w.member("failed", failed);
-  if (port.publishes() && core.sent() > 0) w.member("warning", published_jobs_warning);
   write_redrive_progress(w, core, ok);
   w.end_object();
   return out;

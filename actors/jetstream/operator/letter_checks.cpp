@@ -46,8 +46,7 @@ result<void> letter_checks::check_origin(const std::string& stream, std::string_
       look_up(origins_, stream, [&](auto timeout) { return port_.stream(stream, timeout); });
   if (!origin)
     return error{origin.error().code, "stream " + go_quote(stream) + ": " + origin.error().context};
-  std::string why =
-      redrive_obstacle(origin->config, subject, wishes_.takes_claimed && !port_.publishes());
+  std::string why = redrive_obstacle(origin->config, subject, wishes_.takes_claimed);
   if (why.empty()) return {};
   return error{errc::unavailable, std::move(why)};
 }

@@ -44,8 +44,6 @@ public:
                                            span timeout) = 0;
   /// Whether any stream takes the subject.
   virtual result<bool> is_taken(const std::string& subject, span timeout) = 0;
-  /// Jobs go back as ordinary publishes. Known after the first `ask`.
-  virtual bool publishes() const = 0;
 
   virtual span now() const = 0;
   virtual void pause(span time) = 0;

@@ -55,8 +55,6 @@ result<bool> run_redrive(api_client& server, const redrive_wishes& wishes, const
     ok = core.send_batch();
     out.progress([&] { return observe::format_count(core.sent(), "dead letter") + " so far"; });
   }
-  if (client.publishes() && core.sent() > 0)
-    out.line({"warning", wishes.account, wishes.stream, std::string(published_jobs_warning)});
   for (const auto& [origin, count] : core.sent_by_origin())
     out.line({wishes.is_dry_run ? "would_send" : "sent",
               wishes.account,

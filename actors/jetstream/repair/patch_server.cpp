@@ -80,7 +80,7 @@ std::optional<stream_seq> patch_server::answer(const patch_source& from, held_no
     send_cold_state(peer, asked, from, now);
   for (const auto& [peer, asked] : std::exchange(requests_, {})) {
     if (!may_answer_patch(from, asked)) continue;
-    const bool has_ids = !asked.wants_messages && from.level >= copied_ids.since;
+    const bool has_ids = !asked.wants_messages;
     stream_seq end = end_of_answers(from, asked);
     if (has_ids) end = storage::end_of_id_page(from.store, asked.from, end);
     auto patch = storage::read_patch(from.store, {asked.from, end - asked.from},

@@ -25,7 +25,6 @@ struct patch_source {
   bool is_consistent = true;    // it has applied the entries that its files have
   raft::log_index applied{}, log_end{};
   raft::term_number term{};
-  level_number level = first_level;
 };
 
 /// Returns work for a thread that may wait, which reads the first of these lists. It may outlive

@@ -5,7 +5,7 @@
 
 #include "actors/reactor/machine_port.hpp"
 #include "actors/reactor/reactor.hpp"
-#include "protocol/release.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -45,9 +45,9 @@ bool draft_keeper::may_begin() const {
   const std::int64_t limit = p_.core.usage().server().limit;
   const std::int64_t streams =
       std::min(limits.streams, static_cast<std::int64_t>(p_.max_backlog / limits.bytes));
-  return !is_urgent_ && p_.member.level() >= drafted_segments.since
-         && plans_.size() < max_draft_plans && (!plans_.empty() || p_.disk.drafting < streams)
-         && p_.max_backlog >= 4 * limits.bytes && (limit < 0 || limit / 16 >= 2 * bytes)
+  return !is_urgent_ && plans_.size() < max_draft_plans
+         && (!plans_.empty() || p_.disk.drafting < streams) && p_.max_backlog >= 4 * limits.bytes
+         && (limit < 0 || limit / 16 >= 2 * bytes)
          && (!p_.disk.volume || p_.disk.volume->room() / 16 >= 2 * bytes)
          && p_.core.store().suits_drafts(limits.bytes) && !is_lazy_stream(p_.core.config());
 }

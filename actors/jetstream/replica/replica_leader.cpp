@@ -80,9 +80,7 @@ void replica_leader::end_pulls(const std::string& reply, const pull_inbox& inbox
 }
 
 void replica_leader::ask_for_repeats() {
-  // Below that level a leader cannot tell a handover from a failover.
-  if (asked_at_ || s_.service.consumers()->all().empty() || g_.member.level() < resumed_pulls.since)
-    return;
+  if (asked_at_ || s_.service.consumers()->all().empty()) return;
   asked_at_ = steady_now();
   repeats_.set_private({std::string(repeat_subject_prefix) + s_.setup.config.name});
 }

@@ -13,7 +13,8 @@ void fields(auto& io, store_digest& x) { io(x.first, x.last, x.messages, x.bytes
 
 namespace troupe::jetstream {
 
-void fields(auto& io, known_id& x) { io(x.id, x.seq, x.time); }
+template <int Index>
+void fields(auto& /*io*/, unused_note<Index>& /*x*/) {}
 void fields(auto& io, step_down_note& x) { io(x.term); }
 void fields(auto& io, pull_rest& x) {
   priority_request& p = x.left.priority;
@@ -25,22 +26,21 @@ void fields(auto& io, pull_inbox& x) {
 }
 void fields(auto& io, pulls_note& x) {
   io(x.is_complete, x.replies);
-  io.since(resumed_pulls.since, x.term, x.inboxes, x.is_last);
+  io.since(2, x.term, x.inboxes, x.is_last);
 }
 void fields(auto& io, head_request& x) {
   io(x.transfer);
-  io.since(pieced_transfers.since, x.note, x.offset);
+  io.since(2, x.note, x.offset);
 }
 void fields(auto& io, note_piece& x) { io(x.note, x.total, x.offset, x.bytes); }
 void fields(auto& io, head_note& x) {
-  io(x.transfer, x.at, x.members, x.last, x.log_end, x.snapshot, x.ids);
+  std::uint8_t unused_list = 0; // its size
+  io(x.transfer, x.at, x.members, x.last, x.log_end, x.snapshot, unused_list);
 }
 void fields(auto& io, slice_request& x) {
   io(x.transfer, x.at, x.from, x.theirs, x.last, x.mebibytes);
 }
 void fields(auto& io, slice_note& x) { io(x.transfer, x.from, x.next, x.log_end, x.bytes); }
-void fields(auto& io, ids_request& x) { io(x.term, x.last, x.before); }
-void fields(auto& io, ids_note& x) { io(x.request, x.page.begin, x.page.ids); }
 void fields(auto& io, patch_request& x) {
   io(x.search, x.from, x.end, x.wants_messages, x.after, x.is_last_resort);
 }
@@ -52,7 +52,7 @@ void fields(auto& io, cold_list& x) { io(x.id, x.bytes); }
 void fields(auto& io, cold_note& x) { io(x.search, x.term, x.piece, x.lists); }
 void fields(auto& io, relayed_message& x) {
   io(x.subject, x.reply, x.payload, x.header_bytes, x.is_for_consumer);
-  io.since(held_publishes.since, x.stamp);
+  io.since(2, x.stamp);
 }
 void fields(auto& io, fast_batch_state& x) {
   io(x.allows_gaps, x.window, x.max_window, x.received, x.acknowledged, x.stored);
@@ -63,7 +63,7 @@ void fields(auto& io, relayed_batch& x) { io(x.id, x.messages); }
 void fields(auto& io, relayed_batches& x) { io(x.last, x.open, x.log_end); }
 void fields(auto& io, relay_note& x) {
   io(x.term, x.number, x.is_last, x.messages, x.batches);
-  io.since(held_publishes.since, x.atomic);
+  io.since(2, x.atomic);
 }
 void fields(auto& io, commit_request& x) { io(x.number); }
 void fields(auto& io, commit_note& x) { io(x.number, x.committed, x.upper); }

@@ -13,7 +13,6 @@
 
 #include "actors/jetstream/stream/carried_pull.hpp"
 #include "actors/jetstream/stream/fast_batch_state.hpp"
-#include "actors/jetstream/stream/opened_store.hpp"
 #include "actors/jetstream/stream/staged_batch.hpp"
 #include "protocol/peer/publish_group.hpp"
 #include "protocol/raft/ids.hpp"
@@ -37,11 +36,11 @@ struct pulls_note {
   bool is_complete = false; // otherwise they add to the earlier ones
   std::vector<std::string> replies;
   raft::term_number term{};
-  std::vector<pull_inbox> inboxes{}; // one for each of `replies`; none at level 1
+  std::vector<pull_inbox> inboxes{}; // one for each of `replies`
   bool is_last = false;              // the leader has stopped serving
 };
 
-/// The leader of this term steps down on request: `lead_origin`. From level 2 on.
+/// The leader of this term steps down on request: `lead_origin`.
 struct step_down_note {
   raft::term_number term{};
 };
@@ -64,7 +63,6 @@ struct head_note {
   stream_seq last{};
   raft::log_index log_end{}; // no slice shows a later state than the leader's last entry
   std::string snapshot;
-  std::vector<known_id> ids;
 };
 struct slice_request {
   static constexpr std::uint32_t most_mebibytes = 8;
@@ -79,18 +77,6 @@ struct slice_note {
   stream_seq from{}, next{};
   raft::log_index log_end{};
   std::string bytes;
-};
-
-// A replica asks for the ids of removed messages: `id_recall`.
-struct ids_request {
-  raft::term_number term{};
-  stream_seq last{};
-  std::uint64_t before = UINT64_MAX; // a position in the peer's table
-  bool operator==(const ids_request&) const = default;
-};
-struct ids_note {
-  ids_request request;
-  id_page page;
 };
 
 // A replica with a hole asks any voter: `patch_search.hpp`. `search` is its choice.
@@ -111,7 +97,7 @@ struct patch_note {
   std::string bytes;
 };
 
-// A replica asks any voter for its cold part: `cold_fetch`. From level 3 on.
+// A replica asks any voter for its cold part: `cold_fetch`.
 struct cold_request {
   static constexpr std::size_t max_lists = 1024;
 
@@ -153,7 +139,7 @@ struct relay_note {
   bool is_last = false;
   std::vector<relayed_message> messages;
   std::vector<open_fast_batch> batches{};  // in the first note
-  std::optional<relayed_batches> atomic{}; // likewise, from level 2 on
+  std::optional<relayed_batches> atomic{}; // likewise
 };
 
 // A follower asks its leader before it answers direct gets: `read_gate`.
@@ -166,9 +152,13 @@ struct commit_note {
   raft::log_index upper{}; // no client has seen a later entry
 };
 
+/// No node sends it. Notes go by their index in `replica_note`, so it keeps that index taken.
+template <int Index>
+struct unused_note {};
+
 using replica_note =
-    std::variant<pulls_note, head_request, head_note, slice_request, slice_note, ids_request,
-                 ids_note, patch_request, patch_note, relay_note, commit_request, commit_note,
+    std::variant<pulls_note, head_request, head_note, slice_request, slice_note, unused_note<5>,
+                 unused_note<6>, patch_request, patch_note, relay_note, commit_request, commit_note,
                  note_piece, step_down_note, cold_request, cold_note>;
 
 std::string encode_note(const replica_note& note, level_number level);

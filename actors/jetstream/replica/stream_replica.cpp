@@ -12,6 +12,7 @@
 #include "actors/raft/raft_network.hpp"
 #include "protocol/invariant.hpp"
 #include "protocol/jetstream/asset_options.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 
 namespace troupe::jetstream {
 namespace {
@@ -19,13 +20,6 @@ namespace {
 /// A leader whose output waits so long drops it. Publishers then find no responders instead of
 /// silence, and a follower without which there is no quorum gets its transfer.
 constexpr std::chrono::seconds longest_stall{10}, longest_stall_of_transfer{1};
-
-/// The leader; for the leader a follower, if one is in touch.
-raft::node_id source_of_ids(const raft::group_member& member) {
-  for (const raft::peer_status& peer : member.peers())
-    if (member.is_leader() && peer.may_lead) return peer.node;
-  return member.leader();
-}
 
 /// Whether a commit may depend on a replica that awaits a transfer.
 bool may_need_receiver(const raft::group_member& member) {
@@ -41,8 +35,6 @@ stream_replica::stream_replica(const replica_parts& parts)
       member_(member_setup_of(s_.setup, port_),
               {[this] { s_.turns.soon(); }, s_.turns.to_stream()}),
       report_(s_, {member_, port_, tools_}, files_), repair_(s_, member_, port_, report_) {
-  // The founder of a group has inherited all ids, and its peers have no others.
-  if (!s_.setup.group->is_sound) begin_recall();
   s_.setup.facts.step_down = [this](const stream_placement& wanted) { return step_down(wanted); };
   s_.setup.facts.voters = [this] { return member_.members().voters; };
   s_.bus.watch_pulls([this](const pull_event& event) { pulls_.on_pull(event, now()); });
@@ -71,7 +63,6 @@ void stream_replica::use_files(const role_files& files) {
   failure_ = raft::reluctance::none;
   files_.emplace(s_.core.store(), *log_);
   repair_.examine(files_->marks(), files.hole);
-  if (files.hole != storage::hole_kind::none) begin_recall();
   if (repair_.has_flaws() || repair_.order()) return;
   follower_.emplace(follower_parts{label_of(s_.setup), member_, s_.core, *files_, *commits_,
                                    s_.turns, s_.alarm, *s_.setup.tools->disk_space,
@@ -87,7 +78,6 @@ void stream_replica::on_failure(bool lacks_space) {
 bool stream_replica::give_up_files() {
   // The leader drains first; see `consider_handover`.
   if (leader_ && leader_->still_leads() && s_.core.awaits_resident_store()) return false;
-  begin_recall();
   drop_files();
   return true;
 }
@@ -162,8 +152,7 @@ void stream_replica::begin_turn() {
   check_files();
   check_leader();
   read_notes();
-  // A leader of 0.1.0 hands over without naming its last commit.
-  if (!member_.is_leader() || member_.level() == first_level) republished_ = member_.committed();
+  if (!member_.is_leader()) republished_ = member_.committed();
   // The clients that have waited for this replica belong to that leader.
   if (member_.leader() != raft::node_id{} && !member_.is_leader()) s_.service.end_pause();
   admit_slices();
@@ -175,10 +164,7 @@ void stream_replica::begin_turn() {
   consider_handover();
   if (!files_) return;
   answer_patches();
-  if (is_whole()) {
-    answer_transfers();
-    recall_ids();
-  }
+  if (is_whole()) answer_transfers();
   check_files();
   if (files_) s_.host.check_disk();
 }
@@ -265,7 +251,7 @@ void stream_replica::end_turn() {
   room_.count_owed();
   report_.set_blocked(room_.decided().is_blocked());
   follow_wish();
-  report_.on_turn({.is_serving = leader_.has_value(), .is_recalling_ids = !recall_.is_done()});
+  report_.on_turn(leader_.has_value());
 }
 
 void stream_replica::read_notes() {
@@ -309,18 +295,6 @@ void stream_replica::on_note(raft::node_id from, replica_note note) {
   } else if (auto* part = std::get_if<cold_note>(&note)) {
     repair_.on_note(from, std::move(*part));
   } else if (follower_) {
-    on_note_for_files(from, std::move(note));
-  }
-}
-
-void stream_replica::on_note_for_files(raft::node_id from, replica_note note) {
-  if (const auto* asked = std::get_if<ids_request>(&note)) {
-    if (asked->term != member_.term()) return;
-    if (auto page = answer_recall(*asked, s_.core))
-      member_.send_note(from, encode_note(std::move(*page), member_.level()));
-  } else if (const auto* ids = std::get_if<ids_note>(&note)) {
-    recall_.on_note(from, *ids, s_.core);
-  } else {
     follower_->on_note(from, std::move(note));
   }
 }
@@ -330,24 +304,6 @@ void stream_replica::serve_gets() {
       is_whole() && follower_->is_consistent() && !member_.needs_transfer() && !is_finishing_;
   gets_.advance(
       {is_able ? commits_ : nullptr, relay_.is_busy(), reluctance() != raft::reluctance::none});
-}
-
-void stream_replica::begin_recall() {
-  if (member_.level() < copied_ids.since) recall_ = id_recall(s_.core.store().totals().last);
-}
-
-void stream_replica::recall_ids() {
-  if (member_.is_receiving()) begin_recall();
-  if (recall_.is_done() || !member_.is_current()) return;
-  const raft::node_id peer = source_of_ids(member_);
-  if (peer == member_.self()) return;
-  if (const auto request = recall_.take_request(peer, member_.term(), now()))
-    member_.send_note(peer, encode_note(*request, member_.level()));
-  else if (recall_.is_done())
-    log::warn("{}: {} does not send the ids of removed messages; for one duplicate window this "
-              "replica may store such a message again",
-              label_of(s_.setup), tools_.name_of(peer));
-  s_.alarm.not_after(recall_.next_due());
 }
 
 void stream_replica::admit_slices() {
@@ -385,8 +341,7 @@ void stream_replica::answer_patches() {
        .is_consistent = follower_ && follower_->is_consistent(),
        .applied = member_.applied().index,
        .log_end = std::max(member_.last().index, newest_mark(files_->marks()).index),
-       .term = member_.term(),
-       .level = member_.level()},
+       .term = member_.term()},
       now()));
 }
 

@@ -17,7 +17,6 @@
 #include "actors/jetstream/repair/patch_server.hpp"
 #include "actors/jetstream/repair/replica_repair.hpp"
 #include "actors/jetstream/replica/follower_gets.hpp"
-#include "actors/jetstream/replica/id_recall.hpp"
 #include "actors/jetstream/replica/replica_leader.hpp"
 #include "actors/jetstream/replica/replica_room.hpp"
 #include "actors/jetstream/replica/slice_gate.hpp"
@@ -76,7 +75,6 @@ private:
   bool has_unsynced_entries() const { return member_.storable() < member_.writable(); }
   void read_notes();
   void on_note(raft::node_id from, replica_note note);
-  void on_note_for_files(raft::node_id from, replica_note note);
   void follow();
   bool is_whole() const { return follower_ && !follower_->has_hole(); }
   void check_files();
@@ -93,8 +91,6 @@ private:
   void begin_drain();
   void hand_over(raft::node_id to);
   void end_leadership();
-  void begin_recall();
-  void recall_ids();
   void lead();
   void check_leader();
   void follow_wish();
@@ -118,7 +114,6 @@ private:
   slice_gate slices_{member_.budgets()};
   transfer_sender sender_;
   patch_server patches_;
-  id_recall recall_{stream_seq{}};
   message_relay relay_{s_, member_, port_};
   follower_gets gets_{s_, member_, port_};
   disk_pace pace_;

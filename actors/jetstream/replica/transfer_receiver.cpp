@@ -106,8 +106,6 @@ result<storage::search_result> transfer_receiver::advance(storage::replica_files
   const auto missing = files.install(head_->at, head_->snapshot);
   if (!missing) return missing.error();
   if (*missing) return storage::search_result{outcome::needs_read, **missing};
-  for (const known_id& one : head_->ids)
-    listener.on_id(one.id, one.seq, one.time);
   is_installed_ = true;
   return storage::search_result{outcome::found};
 }

@@ -7,24 +7,13 @@
 #include "storage/replica/id_effects.hpp"
 
 namespace troupe::jetstream {
-namespace {
-
-/// Bounds the turn that makes a head of level 1. Messages that are still there bring their ids
-/// themselves, and `id_recall` fetches the rest afterwards.
-constexpr std::size_t transferred_id_bytes = 1 << 20;
-
-} // namespace
 
 replica_note transfer_sender::head_for(raft::node_id follower, const head_request& asked,
                                        const transfer_source& from, nanos now) {
   if (auto piece = pieces_.next(follower, asked, now)) return std::move(*piece);
   const stream_seq last = from.core.store().totals().last;
-  head_note head{asked.transfer,        from.at, from.members, last, from.log_end,
-                 from.files.snapshot(), {}};
-  if (from.level < copied_ids.since)
-    head.ids = from.core.ids_without_message(last, UINT64_MAX, transferred_id_bytes).ids;
-  if (from.level < pieced_transfers.since || head.snapshot.size() <= piece_sender::piece_bytes)
-    return head;
+  head_note head{asked.transfer, from.at, from.members, last, from.log_end, from.files.snapshot()};
+  if (head.snapshot.size() <= piece_sender::piece_bytes) return head;
   return pieces_.begin(follower, asked.transfer, encode_note(std::move(head), from.level), now);
 }
 
@@ -38,13 +27,11 @@ result<std::optional<stream_seq>> transfer_sender::answer(const transfer_source&
     } else if (const auto& asked = std::get<slice_request>(request);
                asked.at <= from.at.index && asked.from <= asked.last && asked.last <= last) {
       const std::size_t mebibytes = std::clamp(asked.mebibytes, 1U, slice_request::most_mebibytes);
-      const bool has_ids = from.level >= copied_ids.since;
       const stream_seq until =
-          has_ids ? storage::end_of_id_page(from.core.store(), asked.from, asked.last + 1) - 1
-                  : asked.last;
+          storage::end_of_id_page(from.core.store(), asked.from, asked.last + 1) - 1;
       auto slice = from.files.read_slice(asked.from, asked.theirs, until, mebibytes << 20);
       if (!slice) return slice.error();
-      if (has_ids) storage::put_id_page(slice->bytes, from.core.store(), asked.from, slice->next);
+      storage::put_id_page(slice->bytes, from.core.store(), asked.from, slice->next);
       if (auto ok = add_sample(from.core.store(), asked.from, asked.theirs, *slice); !ok)
         return ok.error();
       if (slice->needs_read) missing = slice->needs_read;

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "actors/jetstream/replica/missing_peers.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 #include "protocol/raft/names.hpp"
-#include "protocol/release.hpp"
 
 namespace troupe::jetstream {
 

@@ -46,9 +46,8 @@ replica_report::~replica_report() {
 
 // Events.
 
-void replica_report::on_turn(standing now) {
-  if (!now.is_serving) leader_since_.reset();
-  is_recalling_ids_ = now.is_recalling_ids;
+void replica_report::on_turn(bool is_serving) {
+  if (!is_serving) leader_since_.reset();
   report_health();
   const leader_watch::event what = watch_leader(group_, watch_);
   if (what == leader_watch::event::quorum_lost)
@@ -126,13 +125,12 @@ void replica_report::report_health() {
   else if (member.leader() == raft::node_id{}) trouble = "group has no leader";
   else if (member.is_in_doubt()) trouble = "replica is in doubt";
   else if (!member.is_current()) trouble = "group node unhealthy";
-  else if (is_recalling_ids_) trouble = "replica is fetching message ids";
   const transit_grace::standing found{.is_current = trouble.empty(),
                                       .is_voter = member.members().is_voter(member.self()),
                                       .is_changing = s_.setup.place.wish != nullptr};
   const bool is_in_transit = transit_.step(found, group_.port.home().now()) && !has_hole_
                              && !is_blocked_ && !lacks_former_peer();
-  const bool is_ready = !has_hole_ && !is_recalling_ids_ && distance != commit_distance::state::far;
+  const bool is_ready = !has_hole_ && distance != commit_distance::state::far;
   if (counts_as_current(group_, is_ready, grace_, is_near)) trouble = {};
   if (is_blocked_ && !has_hole_) trouble = "its server has no room for more messages";
   if (trouble == trouble_ && is_in_transit == is_in_transit_) return;

@@ -21,11 +21,6 @@ namespace troupe::jetstream {
 
 class replica_report {
 public:
-  struct standing {
-    bool is_serving = false;
-    bool is_recalling_ids = false;
-  };
-
   /// `files` is the replica's own member, empty while it has none.
   replica_report(const replica_parts& stream, const group_view& group,
                  const std::optional<storage::replica_files>& files);
@@ -34,7 +29,7 @@ public:
   replica_report& operator=(const replica_report&) = delete;
 
   /// At the end of each turn, outside of matches.
-  void on_turn(standing now);
+  void on_turn(bool is_serving);
   /// Before `on_turn`: its node has no room for what it lacks.
   void set_blocked(bool is_blocked) { is_blocked_ = is_blocked; }
   /// The replica has begun to serve, and has loaded its consumers.
@@ -71,7 +66,7 @@ private:
   std::string_view trouble_;             // as told to the manager
   bool is_in_transit_ = false;           // the same
   bool is_blocked_ = false;
-  bool has_hole_ = false, is_recalling_ids_ = false;
+  bool has_hole_ = false;
 };
 
 /// Of a follower: those that serve mirrors and sources, which no info counts.

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "protocol/release.hpp"
-
 namespace troupe::jetstream {
 
 struct stream_figures {
@@ -20,7 +18,7 @@ struct stream_figures {
 
 void fields(auto& io, stream_figures& x) {
   io(x.id, x.is_served, x.messages, x.bytes, x.consumers);
-  io.since(cold_storage.since, x.cold_bytes);
+  io.since(3, x.cold_bytes);
 }
 
 } // namespace troupe::jetstream

@@ -9,7 +9,7 @@ namespace troupe::jetstream {
 
 void fields(auto& io, forwarded_request& x) {
   io(x.subject, x.headers, x.body, x.requester, x.purpose, x.version, x.time_left);
-  io.since(private_transfers.since, x.sender);
+  io.since(2, x.sender);
 }
 
 std::string encode_forwarded(const forwarded_request& request, level_number level) {

@@ -35,9 +35,7 @@ std::string serve_moves(std::string_view order, const stream_setup& setup, consu
     }
   if (moves.epoch.empty()) moves.epoch = nuid().next() + '.';
   out.letter_mark = moves.epoch + std::to_string(moves.confirmed_letters);
-  // Below that level a redrive comes as plain publishes and deletions.
-  if (setup.limits.level.get() >= addressed_redrive.since)
-    out.redrive_mark = moves.epoch + std::to_string(moves.redrive_removals);
+  out.redrive_mark = moves.epoch + std::to_string(moves.redrive_removals);
   out.last_redriven = value(moves.last_redriven);
   return with_move_report(
       stream_info_response(make_stream_info(consumers.stream(), setup.facts, now)), out);

@@ -102,7 +102,7 @@ void source_core::resume_at(const source_state& saved) {
   progress_.state.identity = saved.identity;
   progress_.state.edit = saved.edit;
   progress_.state.since = saved.since;
-  // Release 0.2.0 kept the configured start as a position, also one beyond the origin's end.
+  // A line without an anchor may have the configured start, also one beyond the origin's end.
   if (saved.at.anchor.time == 0 && saved.at.sequence + 1 == config_.opt_start_seq)
     progress_.state.at = {};
 }

@@ -1,5 +1,7 @@
 #include "actors/jetstream/stream/dedupe_table.hpp"
 
+#include <algorithm>
+
 #include "protocol/invariant.hpp"
 
 namespace troupe::jetstream {
@@ -13,39 +15,22 @@ std::optional<std::uint64_t> dedupe_table::position_of(const storage::id_hash& h
   return low ? std::optional(widen(*low)) : std::nullopt;
 }
 
-std::string dedupe_table::id_at(std::uint64_t at) const {
-  const std::string_view text = by_time_.text(at);
-  return text.empty() ? storage::hashed_id(by_time_[at].hash) : std::string(text);
-}
-
 std::optional<stream_seq> dedupe_table::find(std::string_view id, std::int64_t now) const {
   const auto at = position_of(storage::hash_of_id(id));
   if (!at || expiry_at(*at) <= now) return std::nullopt;
   return by_time_[*at].sequence;
 }
 
-void dedupe_table::add(const storage::stored_id& id, std::string_view text) {
+void dedupe_table::add(storage::stored_id id) {
   if (window_.count() <= 0) return;
   forget_old(id.time, 2);
-  insert(id, text, queue_end::back);
-}
-
-void dedupe_table::add_older(std::string_view id, stream_seq seq, std::int64_t time) {
-  insert({seq, time, storage::hash_of_id(id)}, id, queue_end::front);
-}
-
-void dedupe_table::insert(storage::stored_id id, std::string_view text, queue_end end) {
-  std::optional<std::uint64_t> at = position_of(id.hash);
-  if (!at || by_time_[*at].sequence < id.sequence) {
-    invariant(size() < UINT32_MAX);
-    if (at) unindex(*at);
-    id.time = later_by(id.time, -shift_);
-    at = end == queue_end::front ? by_time_.push_front(id) : by_time_.push_back(id);
-    by_hash_.insert(id.hash, static_cast<std::uint32_t>(*at));
+  if (const auto known = position_of(id.hash)) {
+    if (by_time_[*known].sequence >= id.sequence) return;
+    unindex(*known);
   }
-  // A known id may have come without its text.
-  if (form_ == id_form::text && !text.empty() && !storage::is_hashed_id(text))
-    by_time_.set_text(*at, text);
+  invariant(size() < UINT32_MAX);
+  id.time = later_by(id.time, -shift_);
+  by_hash_.insert(id.hash, static_cast<std::uint32_t>(by_time_.push_back(id)));
 }
 
 void dedupe_table::unindex(std::uint64_t at) {

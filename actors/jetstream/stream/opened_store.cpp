@@ -12,16 +12,17 @@ namespace {
 
 /// The ids of the messages that an opening visits, in the order of their sequences.
 struct visited_ids {
-  void add(const storage::message_view& message, id_form form) {
+  void add(const storage::message_view& message) {
     const std::string_view id = read_publish_headers(message.headers).msg_id;
     if (id.empty()) return;
-    const auto at = all.push_back({message.sequence, message.time, storage::hash_of_id(id)});
-    if (form == id_form::text) all.set_text(at, id);
-    last = {std::string(id), message.sequence};
+    all.push_back({message.sequence, message.time, storage::hash_of_id(id)});
+    last_id = id;
+    last = message.sequence;
   }
 
   id_queue all;
-  known_id last;
+  std::string last_id;
+  stream_seq last{}; // the message of `last_id`
 };
 
 /// Tells the store the ids of its messages, and fills the table with all that the store then has.
@@ -35,13 +36,13 @@ void fill_ids(opened_store& opened, visited_ids visited) {
     bool has_message = false;
     for (; !own.empty() && own[own.first()].sequence <= one.sequence; own.pop_front()) {
       has_message = own[own.first()].sequence == one.sequence;
-      opened.ids.add(own[own.first()], own.text(own.first()));
+      opened.ids.add(own[own.first()]);
     }
-    if (!has_message) opened.ids.add(one, {});
+    if (!has_message) opened.ids.add(one);
     if (one.sequence == last) opened.last_id = storage::hashed_id(one.hash);
     return true;
   });
-  if (visited.last.seq == last) opened.last_id = std::move(visited.last.id);
+  if (visited.last == last) opened.last_id = std::move(visited.last_id);
 }
 
 } // namespace
@@ -53,7 +54,7 @@ void opened_store::append(std::string_view subject, std::string_view headers, st
   if (last_id.empty() || ids.window().count() <= 0) return;
   const storage::stored_id id{sequence, time, storage::hash_of_id(last_id)};
   store->ids().note(id);
-  ids.add(id, last_id);
+  ids.add(id);
   store->ids().forget_through(ids.expired());
 }
 
@@ -72,12 +73,12 @@ bool may_page(const stream_config& config) {
 
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
                                 std::chrono::nanoseconds window, std::int64_t now,
-                                clock_trust trust, id_form form, std::function<void()> on_segment) {
+                                clock_trust trust, std::function<void()> on_segment) {
   opened_store out;
-  out.ids = dedupe_table(window, form);
+  out.ids = dedupe_table(window);
   visited_ids visited;
   storage::message_visitor ids{now - window.count(),
-                               [&](const storage::message_view& m) { visited.add(m, form); }};
+                               [&](const storage::message_view& m) { visited.add(m); }};
   ids.on_segment = std::move(on_segment);
   if (options.kind == storage::medium::disk) out.trust = trust;
   if (out.trust < clock_trust::system && window.count() > 0) ids.look_back = window.count();

@@ -7,7 +7,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "actors/jetstream/stream/dedupe_table.hpp"
 #include "actors/reactor/clock_trust.hpp"
@@ -17,19 +16,6 @@
 #include "storage/stream_store.hpp"
 
 namespace troupe::jetstream {
-
-/// The id of a message that was stored lately, or its `storage::hashed_id`.
-struct known_id {
-  std::string id;
-  stream_seq seq{};
-  std::int64_t time = 0;
-};
-
-/// A part of a stream's table of ids.
-struct id_page {
-  std::uint64_t begin = 0; // its position in the table; 0: no id is before it
-  std::vector<known_id> ids;
-};
 
 struct opened_store {
   /// Appends a message that another server has stored, and notes its id as an opening would.
@@ -66,7 +52,6 @@ bool may_page(const stream_config& config);
 result<opened_store> open_store(storage::file_system& files, storage::store_options options,
                                 std::chrono::nanoseconds window, std::int64_t now,
                                 clock_trust trust = clock_trust::system,
-                                id_form form = id_form::hash,
                                 std::function<void()> on_segment = {});
 
 } // namespace troupe::jetstream

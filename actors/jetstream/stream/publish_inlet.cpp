@@ -40,10 +40,6 @@ publish_inlet::publish_inlet(stream_setup& setup, stream_bus& bus, stream_turns&
 
 // Start and end.
 
-bool publish_inlet::is_due_for_stamps() const {
-  return setup_.place.id != 0 && setup_.tools->cluster->level.get() >= held_publishes.since;
-}
-
 void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
                          const storage::stream_metadata& stored, bool follows_relay) {
   // A stream without a group stays open while it replaces its store.
@@ -51,9 +47,7 @@ void publish_inlet::load(commit_log& commits, storage::consumer_log* log,
   subjects_.regroup(queue(), bus_.queue());
   load_table(commits, log, stored, follows_relay);
   // A relay and its successor have to take imported messages in the same groups.
-  has_feeds_ = table_
-               && (has_feeds_ || (is_due_for_feeds() && !follows_relay)
-                   || import_feeds::are_in_use(bus_, group_));
+  has_feeds_ = table_ && (has_feeds_ || !follows_relay || import_feeds::are_in_use(bus_, group_));
   std::erase_if(routes_, [this](const auto& one) { return !table_ || !table_->knows(one.first); });
 }
 
@@ -69,7 +63,7 @@ void publish_inlet::load_table(commit_log& commits, storage::consumer_log* log,
       log != nullptr && log_.emplace(*log).load(stored, *logged, now()))
     return begin_stamps(std::move(logged), true);
   if (was_paused && earlier && earlier->is_settled()) return begin_stamps(earlier, false);
-  if (earlier || (is_due_for_stamps() && !follows_relay) || has_standby)
+  if (earlier || !follows_relay || has_standby)
     begin_stamps(std::make_shared<sender_table>(commits.committed() == stream_seq{}, now()), false);
 }
 
@@ -92,8 +86,8 @@ void publish_inlet::begin_stamps(std::shared_ptr<sender_table> table, bool is_lo
 
 nanos publish_inlet::advance() {
   if (commits_ == nullptr) return nanos::max();
-  if (table_) return is_due_for_feeds() ? advance_feeds() : nanos::max();
-  if (!is_due_for_stamps()) return nanos::max();
+  if (table_) return has_feeds_ ? nanos::max() : advance_feeds();
+  if (setup_.place.id == 0) return nanos::max();
   if (stamps_at_ == nanos::max()) {
     stamps_at_ = now() + announce_group_for;
     group_ = publish_group(setup_.place.id);
@@ -145,7 +139,7 @@ void publish_inlet::set_subjects(const std::vector<std::string>& subjects) {
   if (is_adopted) {
     group_ = publish_group(setup_.place.id);
     begin_stamps(std::make_shared<sender_table>(true, now()), false);
-    has_feeds_ = is_due_for_feeds();
+    has_feeds_ = true;
   }
   if (subjects.empty() && has_feeds_ && !filters_.empty()) feeds_.end(group_, filters_);
   std::set<std::string> ended = std::exchange(filters_, {subjects.begin(), subjects.end()});
@@ -223,7 +217,7 @@ void publish_inlet::send(std::uint64_t sender, std::vector<publish_receipt> rece
     for (publish_receipt& one : receipts) {
       one.group = route.group;
       if (exporter)
-        bus_.send_private(receipt_subject(route.sender), encode_fields(one, held_publishes.since),
+        bus_.send_private(receipt_subject(route.sender), encode_fields(one, receipt_level),
                           exporter.get());
     }
     return;
@@ -231,7 +225,7 @@ void publish_inlet::send(std::uint64_t sender, std::vector<publish_receipt> rece
   for (publish_receipt& one : receipts) {
     one.group = group_;
     one.ack_start = ack_start_;
-    bus_.send_private(receipt_subject(sender), encode_fields(one, held_publishes.since));
+    bus_.send_private(receipt_subject(sender), encode_fields(one, receipt_level));
   }
 }
 

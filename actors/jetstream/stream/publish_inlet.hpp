@@ -1,10 +1,10 @@
 // A stream's subscriptions to its subjects, and its side of stamped publishes: keeps the
 // `sender_table` in the log, answers probes and sends receipts.
 //
-//   plain -> announcing   the stream is in a catalog of level 2; it joins its publish group too
+//   plain -> announcing   a catalog has adopted the running stream; it joins its publish group too
 //         -> stamped      it takes the messages of that group instead
 //
-// At level 3 its stream imports go through the same steps, and become `import_feeds`.
+// Its stream imports then go through the same steps, and become `import_feeds`.
 //
 // Part of `stream_service`.
 #pragma once
@@ -69,7 +69,7 @@ public:
   /// Returns whether the inlet will invite further stamps within a second, or after its next
   /// commit.
   bool is_about_to_stamp() const {
-    return table_ ? !invites_stamps_ || is_due_for_feeds() : is_due_for_stamps();
+    return table_ ? !invites_stamps_ || !has_feeds_ : setup_.place.id != 0;
   }
   /// Returns whether it takes imported messages from feeds.
   bool has_feeds() const { return has_feeds_ && invites_stamps(); }
@@ -88,10 +88,6 @@ public:
   void announce_move();
 
 private:
-  bool is_due_for_stamps() const;
-  bool is_due_for_feeds() const {
-    return !has_feeds_ && setup_.tools->cluster->level.get() >= held_imports.since;
-  }
   void load_table(commit_log& commits, storage::consumer_log* log,
                   const storage::stream_metadata& stored, bool follows_relay);
   nanos advance_feeds();

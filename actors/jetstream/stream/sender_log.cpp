@@ -50,7 +50,7 @@ void sender_log::save(const sender_table& table, std::uint64_t sender, nanos now
          && (of.used.front().taken < record.floor || (free_.empty() && slots_ >= most_slots)))
     free_oldest(of);
   record.floor = std::max(record.floor, of.floor);
-  const std::string bytes = encode_fields(record, held_publishes.since);
+  const std::string bytes = encode_fields(record, receipt_level);
   if (free_.empty())
     free_.push_back(
         {storage::metadata_writer(storage::metadata_kind::sender, std::to_string(++slots_))});

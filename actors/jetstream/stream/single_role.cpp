@@ -5,7 +5,7 @@
 
 #include "actors/observe/incidents.hpp"
 #include "actors/observe/logger.hpp"
-#include "protocol/release.hpp"
+#include "protocol/jetstream/asset_options.hpp"
 
 namespace troupe::jetstream {
 namespace {

@@ -351,7 +351,6 @@ void stream_actor::work() {
   const busy_scope busy(*this);
   try {
     service_.check();
-    core_->set_id_form(id_form_of(*setup_.tools));
     check_clock();
     role_->begin_turn();
     check_role_files();
@@ -555,14 +554,13 @@ void stream_actor::reopen_if_due() {
   const reopening plan = role_->plan_reopening();
   const auto open = [to = address(), files = setup_.files, options = setup_.store,
                      config = core_->config(), label = label_of(setup_),
-                     has_group = setup_.group.has_value(), mending = plan.mending,
-                     form = id_form_of(*setup_.tools)] {
+                     has_group = setup_.group.has_value(), mending = plan.mending] {
     const result<void> mended =
         mending ? storage::carry_out({files.get(), options.directory, options.key}, *mending)
                 : result<void>();
     if (!mended) return send_outcome(to, {files_reopened{mended.error()}});
-    send_outcome(
-        to, {files_reopened{open_stream_files(*files, options, config, label, has_group, form)}});
+    send_outcome(to,
+                 {files_reopened{open_stream_files(*files, options, config, label, has_group)}});
   };
   const auto taken = plan.lane->try_run(turns_.job(open));
   if (taken) return;

@@ -125,7 +125,7 @@ void stream_core::note_id(std::string_view id, stream_seq seq, std::int64_t time
   storage::stream_ids& stored = store_->ids();
   const storage::stored_id one{seq, time, storage::hash_of_id(id)};
   const bool is_new = has_message ? stored.note(one) : stored.keep(one);
-  if (is_new || !storage::is_hashed_id(id)) ids_.add({seq, clock_.steady(time), one.hash}, id);
+  if (is_new || !storage::is_hashed_id(id)) ids_.add({seq, clock_.steady(time), one.hash});
   forget_stored_ids();
 }
 
@@ -136,12 +136,6 @@ void stream_core::forget_stored_ids() {
   stored.forget_through(ids_.expired());
   // The table has never had the ids that were too old at the opening.
   if (ids_.size() == 0) stored.forget_through(stored.last_saved());
-}
-
-void stream_core::add_older_id(const known_id& one) {
-  if (one.seq == store_->totals().last && !is_hash_of(one.id, last_id_)) last_id_ = one.id;
-  if (one.seq <= store_->totals().last) store_->ids().keep(one.id, one.seq, one.time);
-  ids_.add_older(one.id, one.seq, clock_.steady(one.time));
 }
 
 std::optional<stream_seq> stream_core::tidy(std::int64_t now) {
@@ -167,19 +161,6 @@ void stream_core::lead(
   begin_scan();
   begin_trimming();
   note_removals();
-}
-
-id_page stream_core::ids_without_message(stream_seq last, std::uint64_t before,
-                                         std::size_t bytes) const {
-  id_page out;
-  const auto take = [&](const std::string& id, stream_seq seq, std::int64_t time) {
-    if (seq > last || store_->contains(seq)) return;
-    // Release 0.1.0 would take the hash for the text of the last id.
-    out.ids.push_back(
-        {seq == last && is_hash_of(id, last_id_) ? last_id_ : id, seq, clock_.wall(time)});
-  };
-  out.begin = ids_.for_page(before, bytes, take);
-  return out;
 }
 
 // Messages.

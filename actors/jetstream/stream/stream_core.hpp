@@ -85,16 +85,11 @@ public:
   void republish_followed(const storage::message_view& m, held_answers& out);
   /// An id that comes without its message.
   void add_id(std::string_view id, stream_seq seq, std::int64_t time);
-  /// Of a committed message; a leader may take it too.
-  void add_older_id(const known_id& one);
   /// Does a step of the work that removals and old ids leave. Returns the store's miss.
   [[nodiscard]] std::optional<stream_seq> tidy(std::int64_t now);
   std::int64_t tidy_due() const;
   /// Takes up limits, TTLs and schedules. `on_skipped_id` hears of the ids that no message keeps.
   void lead(std::function<void(std::string_view, stream_seq, std::int64_t)> on_skipped_id);
-  /// Of a page as in `dedupe_table::for_page`, the ids of messages up to `last` that are gone.
-  id_page ids_without_message(stream_seq last, std::uint64_t before, std::size_t bytes) const;
-  void set_id_form(id_form form) { ids_.set_form(form); }
   /// Gives up the ids. The core must take no message afterwards.
   retired_ids take_ids() { return {std::exchange(ids_, {}), store_->ids().take_ledger()}; }
 

@@ -26,14 +26,13 @@ storage::extent_rule extent_rule_of(const stream_config& config, storage::medium
 
 result<opened_store> open_stream_store(storage::file_system& files, storage::store_options options,
                                        const stream_config& config, std::string_view label,
-                                       bool is_replica, id_form form,
-                                       std::function<void()> on_segment) {
+                                       bool is_replica, std::function<void()> on_segment) {
   if (is_replica) options.on_lost = nullptr; // a peer may have them
   options.extent = extent_rule_of(config, options.kind, is_replica);
   options.has_peers = is_replica;
   options.pages = may_page(config);
   const auto [trust, now] = cluster_clock::of_process().read();
-  auto messages = open_store(files, std::move(options), config.duplicate_window, now, trust, form,
+  auto messages = open_store(files, std::move(options), config.duplicate_window, now, trust,
                              std::move(on_segment));
   if (!messages) return messages;
   for (const std::string& note : messages->store->recovery().notes)
@@ -46,7 +45,7 @@ result<opened_store> open_stream_store(storage::file_system& files, storage::sto
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
                                        const stream_config& config, std::string_view label,
-                                       bool is_replica, id_form form, prepared_store* prepared) {
+                                       bool is_replica, prepared_store* prepared) {
   const storage::extent_rule rule = extent_rule_of(config, options.kind, is_replica);
   // A repair may replace a replica's files by shorter ones.
   if (is_replica) storage::remove_extent(files, options.directory);
@@ -54,7 +53,7 @@ result<stream_files> open_stream_files(storage::file_system& files,
       prepared != nullptr ? std::move(prepared->messages) : opened_store{};
   if (prepared == nullptr || prepared->is_replica != is_replica) {
     messages->store.reset();
-    messages = open_stream_store(files, options, config, label, is_replica, form);
+    messages = open_stream_store(files, options, config, label, is_replica);
   }
   if (!messages) return messages.error();
   if (const auto why = check_stream_lines(config))

@@ -41,15 +41,13 @@ storage::extent_rule extent_rule_of(const stream_config& config, storage::medium
 /// `label`. Waits for the disk, and calls `on_segment` meanwhile.
 result<opened_store> open_stream_store(storage::file_system& files, storage::store_options options,
                                        const stream_config& config, std::string_view label,
-                                       bool is_replica, id_form form,
-                                       std::function<void()> on_segment = {});
+                                       bool is_replica, std::function<void()> on_segment = {});
 
 /// Opens the messages in that way, and the consumers. It takes the messages out of `prepared`
 /// instead, if those were opened for this role.
 result<stream_files> open_stream_files(storage::file_system& files,
                                        const storage::store_options& options,
                                        const stream_config& config, std::string_view label,
-                                       bool is_replica = false, id_form form = id_form::hash,
-                                       prepared_store* prepared = nullptr);
+                                       bool is_replica = false, prepared_store* prepared = nullptr);
 
 } // namespace troupe::jetstream

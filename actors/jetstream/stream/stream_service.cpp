@@ -9,6 +9,7 @@
 #include "actors/jetstream/stream/read_clock.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/routing/message_trace.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 
 namespace troupe::jetstream {
 namespace {

@@ -16,11 +16,6 @@ observe::job_owner owner_of(const stream_setup& stream) {
   return {stream.account->name(), stream.config.name};
 }
 
-id_form id_form_of(const stream_tools& tools) {
-  const bool has_old_peers = tools.cluster && tools.cluster->level.get() < copied_ids.since;
-  return has_old_peers ? id_form::text : id_form::hash;
-}
-
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config) {
   if (stream.place.id == 0) return std::nullopt;
@@ -40,7 +35,7 @@ std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
 result<spawned_stream> spawn_stream(reactor& home, stream_setup setup, stream_handle suspended) {
   const std::shared_ptr<prepared_store> prepared = std::move(setup.prepared);
   auto files = open_stream_files(*setup.files, setup.store, setup.config, label_of(setup),
-                                 setup.group.has_value(), id_form_of(*setup.tools), prepared.get());
+                                 setup.group.has_value(), prepared.get());
   if (!files) return files.error();
   if (suspended)
     return spawned_stream{

@@ -93,8 +93,6 @@ struct stream_setup {
 /// "Stream 'account > name'", for the log.
 std::string label_of(const stream_setup& stream);
 observe::job_owner owner_of(const stream_setup& stream);
-/// Returns the form of ids that the cluster's present level needs.
-id_form id_form_of(const stream_tools& tools);
 /// The stream's cluster block, cut to the consumer's replicas. Nothing outside of a cluster.
 std::optional<cluster_info> cluster_of_consumer(const stream_setup& stream,
                                                 const consumer_config& config);

@@ -170,7 +170,8 @@ void backup_operator::read_restores() {
 result<void> backup_operator::compare(jetstream::api_client& server, const restored_run& restored) {
   if (auto ok = server.enter(restored.account); !ok) return ok;
   for (const auto& [name, saved] : restored.run.streams) {
-    const auto consumers = server.consumers(name);
+    const auto consumers = jetstream::read_foreign_consumers(
+        [&](uint64_t offset) { return server.call(consumer_list_query(name, offset)); });
     if (!consumers) return consumers.error();
     stream_history::copy found;
     for (uint64_t from = 1;; from = found.messages.rbegin()->first + 1) {

@@ -19,9 +19,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// At level 1 no sender repeats a publish, so the leader's relay has to keep it.
-constexpr release_info release_without_stamps{"0.1.0", first_level, {}};
-
 class end_of_paging_run {
 public:
   end_of_paging_run(caf::actor_system& system, uint64_t seed, unsigned nodes, bool is_logged,
@@ -40,7 +37,6 @@ public:
     add_jetstream_servers(world_, shape_);
     for (size_t node = 0; node < shape_.nodes; ++node) {
       world_.hosts[node].sizes.withholds_page = [this] { return world_.below(8) == 0; };
-      if (nodes > 1 && seed % 2 == 0) world_.hosts[node].release = &release_without_stamps;
       world_.start(node);
     }
     publisher_.connection.stick_to(0);

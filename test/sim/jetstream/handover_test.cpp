@@ -11,6 +11,7 @@
 #include "test/sim/jetstream/history_checker.hpp"
 #include "test/sim/jetstream/jetstream_client.hpp"
 #include "test/sim/jetstream/jetstream_scenario.hpp"
+#include "test/sim/jetstream/regions.hpp"
 #include "test/sim/seed_search.hpp"
 
 namespace troupe::test {
@@ -18,17 +19,20 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr release_info release_with_relay{"0.1.0", first_level, {}};
+const jetstream_shape one_cluster{.nodes = 4, .jetstream_nodes = 3, .replicas = 3};
+const jetstream_shape hub_and_leaf{
+    .nodes = 6, .jetstream_nodes = 6, .replicas = 3, .regions = 2, .has_leaf_region = true};
 
 class handover_run {
 public:
-  /// Without `holds` the cluster is at level 1, and no server is killed.
+  /// Without `holds` the publishers are at a hub and the stream is in its leaf cluster, so no
+  /// server repeats a publish. The leader then only steps down.
   handover_run(caf::actor_system& system, uint64_t seed, bool holds, bool is_logged)
       : holds_(holds), world_(system, seed, 2) {
     world_.is_logged = is_logged;
     add_jetstream_servers(world_, shape_);
+    world_.distance = {}; // a leader refuses the publishes that a distant hub brings too late
     for (size_t node = 0; node < shape_.nodes; ++node) {
-      if (!holds) world_.hosts[node].release = &release_with_relay;
       world_.start(node);
       publishers_.emplace_back(commons_, node, 3s, false).connection.stick_to(node);
     }
@@ -36,9 +40,13 @@ public:
 
   std::string run() {
     settle();
-    operate([this] { return operator_.create_stream(stream_.name, R"(,"num_replicas":3)"); });
+    const std::string config = fmt::format(
+        R"(,"num_replicas":3{})",
+        holds_ ? "" : fmt::format(R"(,"placement":{{"cluster":"{}"}})", region_name(1)));
+    operate([&] { return operator_.create_stream(stream_.name, config); });
+    if (!holds_) settle();
     for (int round = 0; round < 3 && world_.fault.empty(); ++round)
-      hand_over(world_.below(2 * shape_.jetstream_nodes));
+      hand_over(holds_ ? world_.below(2 * shape_.jetstream_nodes) : shape_.nodes);
     operate([this] { return operator_.read_all(stream_); });
     check_order();
     for (size_t node = 0; node < shape_.nodes; ++node)
@@ -70,12 +78,12 @@ private:
 
   /// Restarts that node; if there is none, the leader steps down.
   void hand_over(size_t restarted) {
-    for (size_t node = 0; node < shape_.nodes; ++node)
+    for (size_t node = 0; node < (holds_ ? shape_.nodes : jetstream_shape::region_size); ++node)
       if (node != restarted || node >= shape_.jetstream_nodes)
         publishers_[node].connection.start([this, node] { publish(node); });
     world_.run_until(world_.time + 10ms + world_.up_to(30ms));
     const bool restarts = restarted < shape_.jetstream_nodes;
-    if (restarts && holds_ && world_.below(2) == 0) {
+    if (restarts && world_.below(2) == 0) {
       world_.kill(restarted);
     } else if (restarts) {
       world_.servers[restarted]->finish_streams();
@@ -98,7 +106,7 @@ private:
   }
 
   const bool holds_;
-  const jetstream_shape shape_{.nodes = holds_ ? 4U : 3U, .jetstream_nodes = 3, .replicas = 3};
+  const jetstream_shape shape_ = holds_ ? one_cluster : hub_and_leaf;
   cluster_simulation world_;
   client_commons commons_{world_};
   std::deque<jetstream_client> publishers_;

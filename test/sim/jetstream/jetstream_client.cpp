@@ -181,7 +181,7 @@ void jetstream_client::publish_run(stream_history& stream, const std::string& su
     connection.send(subject, body);
     if (std::exchange(used, connection.connections()) != connection.connections())
       run = commons_.clock;
-    if (commons_.holds_publishes()) stream.writes.at(body).run = run;
+    stream.writes.at(body).run = run;
     connection.watch_answer([this, &stream, subject, body](const received_message& got) {
       if (!got.body.starts_with(R"({"stream")")) return;
       stream.writes.at(body).was_answered = true;

@@ -21,8 +21,6 @@ struct client_commons {
   moment clock = 0;
   uint64_t writes = 0;
   json_reader reader{};
-  /// At level 1 only timers keep the order of a run.
-  std::function<bool()> holds_publishes = [] { return true; };
 };
 
 class jetstream_client {

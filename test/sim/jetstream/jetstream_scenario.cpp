@@ -314,7 +314,6 @@ run_outcome run_jetstream_scenario(caf::actor_system& system, uint64_t seed,
   fault_injector faults(world, survivable);
   if (shape.has_cold_storage) faults.cold = simulated_cold_store::attach(world);
   release_operator releases(world, faults, shape);
-  clients.expect_order_if([&releases] { return releases.holds_publishes(); });
   faults.on_stale_node = [&clients](size_t node) { clients.read_through(node); };
   watch_logs(world, faults, shape.changes == member_changes::server_removal);
   for (size_t node = 0; node < shape.nodes; ++node)

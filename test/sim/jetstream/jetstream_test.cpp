@@ -219,8 +219,6 @@ TEST_CASE("simulated JetStream: servers change their release and the level rises
   jetstream_shape shape = three_replicas;
   shape.changes_releases = true;
   search_seeds(shape, TROUPE_SIM_SEEDS / 2);
-  check_seed(shape, 154); // with g++, a successor has not heard of a relay without stamps
-  check_seed(shape, 979); // with g++, a leader of level 1 follows one whose table was not committed
 }
 
 TEST_CASE("simulated JetStream: starts on old copies of a store", "[jetstream][replicas][search]") {

@@ -10,8 +10,6 @@ using namespace std::chrono_literals;
 
 namespace troupe::test {
 
-constexpr release_info first_release{"0.1.0", first_level, {}};
-
 release_operator::release_operator(cluster_simulation& world, fault_injector& faults,
                                    const jetstream_shape& shape)
     : world_(world), faults_(faults), is_on_(shape.changes_releases),
@@ -20,22 +18,20 @@ release_operator::release_operator(cluster_simulation& world, fault_injector& fa
   is_raised_ = world.below(8) == 0;
   if (is_raised_) ++world.paths[rare_path::founded_at_next_level];
   else last_node_ = world.below(shape.nodes);
-  if (world.below(2) == 0) older_ = &first_release;
-  if (!is_raised_ && older_ == &first_release) holds_from_ = nanos::max();
   for (simulated_host& host : world.hosts)
-    host.release =
-        is_raised_ || (host.node != last_node_ && world.below(2) == 0) ? &next_release : older_;
+    host.release = is_raised_ || (host.node != last_node_ && world.below(2) == 0) ? &next_release
+                                                                                  : &built_release;
 }
 
 void release_operator::burst() {
   if (!is_on_) return;
   if (is_raised_) return expect_level(next_level);
-  if (last_node_) expect_level(older_->level);
+  if (last_node_) expect_level(built_release.level);
   if (world_.below(3) == 0) finish_rollout();
   if (const size_t node = world_.below(world_.hosts.size()); last_node_ && node != last_node_) {
     const bool goes_back = world_.hosts[node].release == &next_release;
     if (goes_back) ++world_.paths[rare_path::way_back];
-    install(node, goes_back ? *older_ : next_release);
+    install(node, goes_back ? built_release : next_release);
   }
   // The faults of a burst come within its first 20 ms.
   for (const nanos within : {20ms, 1000ms})
@@ -69,7 +65,6 @@ void release_operator::order_upgrade() {
   if (server == nullptr || &server->process.release != &next_release) return;
   const auto done = [this](const result<std::string>& how) {
     if (how && last_node_) world_.fail("an upgrade has passed over an older member: " + *how);
-    if (how) holds_from_ = std::min<nanos>(holds_from_, world_.time + 1200ms);
     if (how) is_raised_ = true;
     else if (how.error().context.find(" runs ") != std::string::npos)
       ++world_.paths[rare_path::refused_upgrade];

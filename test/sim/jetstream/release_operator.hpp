@@ -20,8 +20,6 @@ public:
   void finish_rollout();
   /// After the faults: lets the simulation run until all servers have the next level.
   void finish_upgrade();
-  /// The cluster is at level 2, and its streams have had the time to join their publish groups.
-  bool holds_publishes() const { return world_.time >= holds_from_; }
 
 private:
   void install(size_t node, const release_info& release);
@@ -36,8 +34,6 @@ private:
   /// Keeps the earlier release until no server goes back any more.
   std::optional<size_t> last_node_;
   bool is_raised_ = false;
-  nanos holds_from_{};
-  const release_info* older_ = &built_release;
 };
 
 } // namespace troupe::test

@@ -31,7 +31,6 @@ public:
   void find_consumers();
   bool is_idle() const;
   moment next_moment() { return ++commons_.clock; }
-  void expect_order_if(std::function<bool()> holds) { commons_.holds_publishes = std::move(holds); }
   /// Clients stop repeating their requests, and so become idle.
   void give_up() { gives_up_ = true; }
   /// The step that a client is repeating.
