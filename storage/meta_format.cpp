@@ -14,9 +14,9 @@ constexpr std::string_view encrypted_magic{"TRPenc\r\n", 8};
 constexpr std::string_view store_magic{"TRPsto\r\n", 8};
 /// A release without replication must not serve a replica as a stream of its own.
 constexpr uint16_t meta_format = 1, replicated_meta_format = 2;
-/// Release 0.2.0 would take the boundary of the cold messages for the first message.
+/// A reader of format 2 would take the boundary of the cold messages for the first message.
 constexpr uint16_t cold_meta_format = 3;
-/// Release 0.1.0 must not open a store above level 1.
+/// A reader of format 1 must not open a store above level 1.
 constexpr uint16_t leveled_store_format = 2;
 
 void put_meta_fields(std::string& out, const stream_meta& meta) {

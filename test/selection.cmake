@@ -16,7 +16,7 @@ troupe_list(TROUPE_QUICK wire
   cluster cluster_compression cluster_queues gateway_routing leaf_routing topologies
   jetstream jetstream_api jetstream_accounts stream_publishing consumers mirrors jobs
   store_default store_files store_kill store_import disk_faults backup backup_command backup_status backup_owner
-  replicas replica_format replica_log replicated.jetstream levels migrate_once
+  replicas replica_format replica_log replicated.jetstream levels floor migrate_once
   mqtt mqtt5 mqtt_sessions mqtt_retained mqtt_store mqtt_cluster)
 troupe_list(TROUPE_QUICK wire cold cold_format cold_options)
 troupe_list(TROUPE_QUICK service build log secrets unit)

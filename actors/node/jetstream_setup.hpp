@@ -1,7 +1,10 @@
 // Switches JetStream on and off as the configuration says, at the start and by reloads.
 //
-// Thread: `open`, `start` and `close` on the thread that owns the node, `prepare` on the reload's;
-// the rest on any.
+// A cluster's store below the floor stays closed until `raft::floor_core` lets it rise. The service
+// then reports a cluster that it waits for, and has no streams.
+//
+// Thread: `open`, `start` and `close` on the thread that owns the node, `prepare` and `raise_store`
+// on the reload's; the rest on any.
 #pragma once
 
 #include <caf/actor_system.hpp>
@@ -27,6 +30,7 @@ class operator_accounts;
 namespace jetstream {
 class migration_node;
 class operator_bus;
+struct low_store;
 struct node_storage;
 struct storage_setup;
 struct usage_meter;
@@ -44,6 +48,8 @@ public:
     /// The transport or the log of replication has failed, so the node has to stop. Any thread.
     std::function<void(std::string)> on_failure{};
     jetstream::tenant_factory make_tenant{};
+    /// Has `raise_store` called. Runs on reactor 0.
+    std::function<void()> on_rise{};
   };
 
   /// Opens the directory if the options have JetStream. Its errors keep the node from starting.
@@ -53,6 +59,8 @@ public:
   void start(environment env);
   /// Opens what a reload needs. The function puts the published policy in force and waits for that.
   result<std::function<void()>> prepare(const config::server_options& options);
+  /// Opens the store that has waited, raises it to the floor, and starts its streams.
+  result<void> raise_store();
   /// An account of operator mode has new rules. Waits briefly, except on a reactor, so that the
   /// login that fetched the account finds its streams.
   void account_changed(const std::string& name) const;
@@ -80,7 +88,7 @@ public:
   std::shared_ptr<jetstream::usage_meter> usage() const;
 
   /// Has all streams write what they have, and end. May be called repeatedly.
-  void finish() const;
+  void finish();
   bool is_finished() const;
   /// After the actors have ended.
   void close();
@@ -90,15 +98,25 @@ public:
 
 private:
   struct engine;
+  struct floor_wait;
+  /// At most one member is set.
+  struct found_store {
+    std::shared_ptr<jetstream::node_storage> opened;
+    std::shared_ptr<jetstream::low_store> low;
+  };
 
   std::shared_ptr<engine> running() const;
+  std::shared_ptr<floor_wait> waiting() const;
+  void set_waiting(std::shared_ptr<floor_wait> next);
+  void begin(found_store store, jetstream::node_phase phase);
   void switch_on(std::shared_ptr<jetstream::node_storage> storage, jetstream::node_phase phase);
-  void apply(std::shared_ptr<jetstream::node_storage> storage);
+  void apply(found_store store);
 
   environment env_;
-  std::shared_ptr<jetstream::node_storage> opened_; // between open and start
-  mutable std::mutex mutex_;                        // of engine_
-  std::shared_ptr<engine> engine_;                  // nullptr: JetStream is off
+  found_store found_;                   // between open and start
+  mutable std::mutex mutex_;            // of the next two
+  std::shared_ptr<engine> engine_;      // nullptr: JetStream is off, or waits
+  std::shared_ptr<floor_wait> waiting_; // nullptr: it does not wait
   std::shared_ptr<std::atomic<bool>> is_removed_ = std::make_shared<std::atomic<bool>>(false);
 };
 

@@ -290,6 +290,7 @@ std::shared_ptr<const reload_parts> node::parts::make_reload_parts() {
     links.reload(policy);
   };
   out->prepare_jetstream = [this](const config::server_options& o) { return jetstream->prepare(o); };
+  out->raise_jetstream = [this] { return jetstream->raise_store(); };
   out->prepare_operators = [this](const config::server_options& o) {
     if (!operators) return result<std::function<void()>>([] {});
     return prepare_operator_reload(*context->policy()->options, o,
@@ -481,8 +482,7 @@ result<void> node::start(const std::function<void()>& before_clients,
     return ok.error();
   }
   p_->not_open.push_back(*bound);
-  routing::account_ptr global = p_->context->accounts->get(routing::global_account);
-  global->shard(0);
+  p_->context->accounts->get(routing::global_account)->shard(0);
   p_->make_system_account(*this);
   p_->spawn_hubs();
   if (p_->system_account) p_->system_account->open(p_->hubs);
@@ -490,7 +490,7 @@ result<void> node::start(const std::function<void()>& before_clients,
   p_->renewals->open(p_->hubs, p_->context);
   p_->jetstream->start({p_->system.get(), p_->drivers.get(), p_->context, p_->hubs, p_->operators,
                         [p = p_.get()](std::string why) { caf::anon_send(p->root, replication_failed{std::move(why)}); },
-                        p_->mqtt->tenant_factory()});
+                        p_->mqtt->tenant_factory(), [p = p_.get()] { caf::anon_send(p->root, raise_store{}); }});
   p_->links.open(*p_->drivers, p_->context, p_->hubs, *p_->shards);
 
   node_parts parts;

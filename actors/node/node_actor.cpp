@@ -62,6 +62,7 @@ node_actor::behavior_type node_actor::make_behavior() {
     },
     [this](const replication_failed& what) { fail(what.why); },
     [this](const listener_moved& what) { return move_listener(what.socket); },
+    [this](const raise_store&) { raise_jetstream(); },
     [this](const reload_request&) { return reload(); },
     [this](const lame_duck_step&) { lame_duck_tick(); },
     [this](const end_announced&) { close_clients_everywhere(); },
@@ -235,6 +236,18 @@ reload_answer node_actor::reloader() {
 caf::result<reload_answer> node_actor::reload() {
   if (reload_answer why = reloader(); !why.empty()) return why;
   return delegate(reloader_, reload_request{});
+}
+
+/// A store that does not open stops the node, as it does at a start.
+void node_actor::raise_jetstream() {
+  if (state_ == state::stopping || state_ == state::stopped) return;
+  const auto end = [this](const reload_answer& why) {
+    if (!why.empty()) fail(why);
+  };
+  if (const reload_answer why = reloader(); !why.empty()) return end(why);
+  request(reloader_, caf::infinite, raise_store{}).then(end, [this](const caf::error& e) {
+    fail("JetStream cannot open its store: " + system().render(e));
+  });
 }
 
 /// Signals that come while one is served are one more, as in the NATS server. The log says how it went.

@@ -72,6 +72,7 @@ using node_handle = caf::typed_actor<
   caf::reacts_to<reactor_failed>,
   caf::reacts_to<replication_failed>,
   caf::reacts_to<listener_moved>,
+  caf::reacts_to<raise_store>,
   // As SIGHUP, but whoever asks hears how it went.
   caf::replies_to<reload_request>::with<reload_answer>,
   // Its own timers.
@@ -163,6 +164,7 @@ private:
   reload_answer reloader();
   caf::result<reload_answer> reload();
   void reload_by_signal();
+  void raise_jetstream();
   void start_lame_duck();
   void lame_duck_tick();
   void close_one_by_one(size_t left, size_t hubs_to_ask);

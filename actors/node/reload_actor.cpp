@@ -212,6 +212,9 @@ reload_handle::behavior_type reload_actor(reload_handle::pointer self,
     }
     *old = std::move(before);
     return {};
+  }, [=](const raise_store&) -> reload_answer {
+    const result<void> raised = parts->raise_jetstream();
+    return raised ? "" : raised.error().context;
   }};
 }
 

@@ -28,6 +28,9 @@ namespace troupe {
 /// By whom: for the log.
 struct reload_request {};
 
+/// The JetStream store may rise to the floor. The reload's thread opens it, between two reloads.
+struct raise_store {};
+
 /// Empty: done. Else why not, as the NATS server words it; the node is as it was.
 using reload_answer = std::string;
 
@@ -71,6 +74,8 @@ struct reload_parts {
   std::function<result<std::function<void()>>(const config::server_options&)> prepare_operators;
   /// The same for JetStream; its function runs once the policy is published.
   std::function<result<std::function<void()>>(const config::server_options&)> prepare_jetstream;
+  /// Answers a `raise_store`.
+  std::function<result<void>()> raise_jetstream;
   /// The node stops: a reload that waits for others fails at once. Any thread.
   std::function<void()> give_up;
   /// The ports that clients and other servers connect to now.
@@ -80,7 +85,8 @@ struct reload_parts {
   std::function<void(bound_socket)> move_listener;
 };
 
-using reload_handle = caf::typed_actor<caf::replies_to<reload_request>::with<reload_answer>>;
+using reload_handle = caf::typed_actor<caf::replies_to<reload_request>::with<reload_answer>,
+                                       caf::replies_to<raise_store>::with<reload_answer>>;
 
 /// To be spawned detached. Ends by an exit message.
 reload_handle::behavior_type reload_actor(reload_handle::pointer self,
@@ -89,3 +95,4 @@ reload_handle::behavior_type reload_actor(reload_handle::pointer self,
 } // namespace troupe
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::reload_request)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::raise_store)

@@ -27,7 +27,8 @@ struct meta_snapshot {
   std::string conflict;    // the servers that have streams of another cluster
   std::string failure;     // of its member of the meta group
   restart_record restarted;
-  bool is_offline = false; // that member has failed too often
+  bool is_offline = false;     // that member has failed too often
+  bool is_below_floor = false; // the failure is that the cluster's protocol level is too low
 
   bool stands_aside = false;           // it is unfit while a peer is fit, so it hears no leader
   std::vector<std::string> sick_peers; // they count as offline for their disks, and still answer

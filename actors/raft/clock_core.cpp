@@ -25,7 +25,7 @@ clock_core::clock_core(node_id self, incarnation start, std::vector<node_id> vot
                                                          : clock_trust::system) {}
 
 void clock_core::on_beat(const beat& from, nanos now) {
-  if (from.is_leaving) return; // it has no clock, like the beats of an older release
+  if (from.is_leaving) return; // a last beat has no clock
   has_heard_hub_ = has_heard_hub_ || !from.facts.is_outpost || is_voter(from.sender);
   peer& known = peers_[from.sender];
   if (known.start != from.start) known = {.start = from.start};

@@ -174,11 +174,8 @@ bool election::may_vote_for(node_id candidate, incarnation of) const {
 }
 
 bool election::vouches_for(node_id candidate, const raft_message& request) const {
-  // A leader of release 0.2.0 resigns when it learns of the doubt, and would be elected without
-  // end.
-  constexpr unsigned max_votes_without_notice = 8;
   const std::optional<storage::vote_record>& recalled = context_.recalled;
-  if (!recalled || context_.votes_without_notice >= max_votes_without_notice) return false;
+  if (!recalled) return false;
   const term_number term = std::get<vote_request>(request.body).last.term;
   return term > recalled->term || *recalled == storage::vote_record{term, candidate, request.sender}
          || !context_.rules.vouches_by_term;
@@ -206,7 +203,6 @@ vote_answer election::on_request(node_id from, const raft_message& message, bool
     context_.log.set_vote({message.term, from, message.sender});
     pre_votes_.clear();
     voted_at_ = now;
-    ++context_.votes_without_notice;
     due_ = now + 4 * campaign_step + stagger(from) + retry_delay();
     awaited_ = {};
     if (request.is_forced) await_successor(from, now);

@@ -29,7 +29,6 @@ void follower_role::end_patience(core_time now) {
 // Entries without a notice for this incarnation could change the members behind the told ones.
 bool follower_role::take_notice(const std::optional<doubt_notice>& notice) {
   if (!notice || notice->of != context_.start) return false;
-  context_.votes_without_notice = 0;
   if (doubt_ends_at_ == log_index{}) doubt_ends_at_ = notice->ends_at;
   if (notice->members_since >= members_since_) {
     members_since_ = notice->members_since;

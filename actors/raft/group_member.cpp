@@ -25,6 +25,7 @@ core_setup core_setup_of(member_setup& setup, std::function<void()> wake) {
   core.has_log = setup.log != nullptr;
   core.keeps_votes = !core.has_log && setup.vote_log != nullptr && setup.lineage != nullptr;
   core.stored = std::move(setup.stored);
+  core.term_step = raft_core::unique_term_step;
   // A run in between may have been one of a release that keeps no votes.
   if (auto& record = core.stored.checkpoint;
       core.keeps_votes && record
@@ -90,7 +91,6 @@ void group_member::wake_soon() { port_.home().timers().arm(timer_, now()); }
 
 void group_member::advance() {
   if (!failure_.empty()) return;
-  if (level() >= unique_terms.since) core_.use_unique_terms();
   if (disputes_.has_rivals() && is_current()) disputes_.on_current(leader());
   check_lineage();
   if (is_leader() && committed() < last().index) core_.set_short_of_cpu(is_short_of_cpu(now()));
@@ -129,9 +129,7 @@ void group_member::write(storage::log_write what) {
   auto done = [path = return_path_](const result<void>& how) {
     path->send(log_result::written{how});
   };
-  // Release 0.1.0 counts no runs, and can open a store only at the first level.
-  if (!has_log() && what.checkpoint && level() > first_level)
-    what.checkpoint->state = encode_fields(lineage_->run());
+  if (!has_log() && what.checkpoint) what.checkpoint->state = encode_fields(lineage_->run());
   (has_log() ? log_ : vote_log_)->write(std::move(what), std::move(done), std::move(synced));
 }
 

@@ -174,7 +174,7 @@ public:
   /// Lets a new commit index wait this much longer for an append or a beat that carries it.
   void delay_commit_notices(core_time by) { core_.delay_commit_notices(by); }
   /// Before `advance`. While it leads and all members follow, commands count once they are written.
-  void want_lazy(bool is_wanted) { core_.want_lazy(is_wanted && level() >= lazy_syncs.since); }
+  void want_lazy(bool is_wanted) { core_.want_lazy(is_wanted); }
 
   /// The nodes that may have a replica; empty: any. While it is in doubt it ignores all others, and
   /// its vote counts only beside theirs. A replica that goes by former members could otherwise win

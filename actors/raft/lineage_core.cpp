@@ -32,7 +32,7 @@ bool lineage_core::has_reached(store_mark mark, std::uint64_t frames) const {
   return own == runs.end() ? mark.run < runs.front().run : mark.frames <= own->frames;
 }
 
-// A known peer has told its mark of an earlier disk already. Runs up to release 0.2.0 have no tag.
+// A known peer has told its mark of an earlier disk already. Old stores have runs without a tag.
 bool lineage_core::may_be_of_replaced_disk(store_mark mark, node_id witness) const {
   const std::uint64_t first = record_.runs.front().run, tag = record_.runs.back().run % store_tags;
   return first != 0 && first % store_tags == tag && mark.run % store_tags != tag

@@ -29,7 +29,7 @@ std::string_view reason_for(liveness_status status) {
   case liveness_status::unfit:
     return "it reports a stalled reactor or log";
   case liveness_status::too_old:
-    return "its release does not speak the cluster's protocol level; upgrade it";
+    return "it is below the cluster's protocol level; install this server's release there";
   default:
     return "it does not hear this node";
   }

@@ -20,7 +20,7 @@ liveness_status status_of(const liveness_core::peer& known) {
   return known.hears_us ? liveness_status::up : liveness_status::does_not_hear;
 }
 
-/// A slow route delivers the beats of a process long after its end. Release 0.1.0 tells no times.
+/// A slow route delivers the beats of a process long after its end.
 bool may_be_sent_before(const beat& from, incarnation own, std::chrono::nanoseconds time) {
   if (!from.clock) return false;
   const auto at = static_cast<std::size_t>(std::ranges::find(from.hears, own) - from.hears.begin());
@@ -95,6 +95,7 @@ bool liveness_core::on_beat(const beat& from, bool has_route, std::chrono::nanos
   known.state.facts = from.facts;
   known.state.level = from.level;
   known.state.release = from.release;
+  known.awaits_floor = from.awaits_floor;
   const bool hears_us = role_ == liveness_role::listener
                         || std::ranges::find(from.hears, own_.start) != from.hears.end();
   if (known.hears_us && !hears_us) effects_.must_beat = true;
@@ -176,8 +177,11 @@ void liveness_core::hear(peer& known, std::chrono::nanoseconds now) {
 }
 
 void liveness_core::judge(peer& known) {
-  const bool is_too_old =
-      is_in_own_domain(known.state.facts) && known.state.level < own_.facts.domain_level;
+  const bool is_too_old = is_in_own_domain(known.state.facts)
+                          && (known.state.level < own_.facts.domain_level
+                              || known.state.facts.domain_level < floor_level);
+  const bool is_news = std::exchange(known.state.is_too_old, is_too_old) != is_too_old;
+  if (is_news) effects_.has_changed = true;
   const liveness_status status = is_too_old ? liveness_status::too_old : status_of(known);
   const bool is_up = status == liveness_status::up;
   const bool has_sick_disk =
@@ -187,7 +191,9 @@ void liveness_core::judge(peer& known) {
   known.was_reachable =
       known.has_route && !is_too_old && (known.was_reachable || is_up || has_sick_disk);
   if (known.was_reachable) known.was_cut_off = false;
-  if (std::exchange(known.state.is_up, is_up) == is_up) return;
+  // A peer that waits at the floor is about to rise, since it hears this node.
+  const bool is_refused = is_news && is_too_old && !known.awaits_floor;
+  if (std::exchange(known.state.is_up, is_up) == is_up && !is_refused) return;
   effects_.has_changed = true;
   effects_.changes.push_back({known.state.facts.name, status});
 }

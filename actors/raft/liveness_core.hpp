@@ -67,7 +67,7 @@ public:
     std::uint32_t duplicate_ticks = 0; // in which `replaced` has beaten
     std::uint64_t duplicate_seen = 0;  // the last of them
     bool is_heard = false, has_route = false, hears_us = false, is_fit = false, has_left = false;
-    bool has_sick_disk = false;
+    bool has_sick_disk = false, awaits_floor = false;
     bool was_reachable = false; // over its present route
     bool was_cut_off = false;   // it was silent when its last route closed
   };

@@ -41,6 +41,7 @@ struct core_setup {
   safety_rules rules;
   group_limits limits;
   budget_access budgets;
+  std::uint64_t term_step = 1; // see `raft_core::unique_term_step`
 };
 
 struct addressed_message {
@@ -81,8 +82,8 @@ inline std::optional<storage::vote_record> recall_vote(core_setup& setup) {
 struct member_context {
   explicit member_context(core_setup& setup)
       : group(setup.group), self(setup.self), start(setup.start), has_log(setup.has_log),
-        keeps_votes(setup.keeps_votes), rules(setup.rules), limits(setup.limits),
-        is_up(std::move(setup.is_up)), load(std::move(setup.load)),
+        keeps_votes(setup.keeps_votes), term_step(setup.term_step), rules(setup.rules),
+        limits(setup.limits), is_up(std::move(setup.is_up)), load(std::move(setup.load)),
         budgets(std::move(setup.budgets)), recalled(recall_vote(setup)),
         log(setup.stored, std::move(setup.first), rules) {}
   member_context(const member_context&) = delete;
@@ -115,6 +116,7 @@ struct member_context {
   const node_id self;
   incarnation start;
   const bool has_log, keeps_votes;
+  const std::uint64_t term_step;
   const safety_rules rules;
   const group_limits limits;
   const std::function<bool(node_id)> is_up;
@@ -123,11 +125,9 @@ struct member_context {
   /// The last vote before this start, if the member has forgotten nothing but entries. Those have
   /// at most its term.
   std::optional<storage::vote_record> recalled;
-  unsigned votes_without_notice = 0; // granted since a leader last answered its doubt
   member_log log;
   core_effects effects;
   std::uint64_t beats = 0;
-  std::uint64_t term_step = 1; // see `raft_core::use_unique_terms`
   reluctance reluctant = reluctance::none;
   bool is_short_of_cpu = false;
   core_time commit_notice_delay = min_commit_notice_delay;

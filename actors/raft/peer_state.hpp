@@ -17,6 +17,7 @@ struct peer_state {
   level_number level = first_level;      // the highest of the protocol that it speaks
   std::string release{};
   bool has_sick_disk = false; // it would be up, but its log stands still or has failed
+  bool is_too_old = false;    // for the level of its domain, or its store is below the floor
 
   /// Returns whether the node can take part in work that needs no disk.
   bool is_reachable() const { return is_up || has_sick_disk; }

@@ -6,7 +6,7 @@
 namespace troupe::raft {
 
 bool piece_queue::push(lane_number lane, group_id group, std::span<const std::string_view> parts,
-                       cutting how) {
+                       std::size_t piece_bytes) {
   std::size_t total = 0;
   for (const std::string_view part : parts)
     total += part.size();
@@ -17,15 +17,15 @@ bool piece_queue::push(lane_number lane, group_id group, std::span<const std::st
   if (total > most_message_bytes
       || (is_beyond_bound && (total <= most_piece_bytes || bytes_beyond_bound_ != 0)))
     return false;
-  const bool goes_first = how.interleaves && is_small && !empty()
-                          && bytes_put_first_ < 2 * small_bytes && groups_[group].last_tag == 0;
+  const bool goes_first =
+      is_small && !empty() && bytes_put_first_ < 2 * small_bytes && groups_[group].last_tag == 0;
   if (goes_first) bytes_put_first_ += envelope_bytes + total;
   group_backlog& backlog = groups_[group];
   const std::uint64_t start = std::max(clock_, backlog.last_tag) + envelope_bytes;
   std::string_view rest; // of the part at hand
   std::size_t offset = 0;
   do {
-    const std::size_t size = std::min(total - offset, how.piece_bytes);
+    const std::size_t size = std::min(total - offset, piece_bytes);
     const std::span<char> room = take_room(envelope_bytes + size);
     for (std::size_t filled = envelope_bytes; filled < room.size();) {
       for (; rest.empty(); parts = parts.subspan(1))
@@ -34,7 +34,7 @@ bool piece_queue::push(lane_number lane, group_id group, std::span<const std::st
       rest.remove_prefix(copied);
       filled += copied;
     }
-    if (!goes_first) backlog.last_tag = start + (how.interleaves ? offset + size : total);
+    if (!goes_first) backlog.last_tag = start + offset + size;
     backlog.bytes += room.size();
     pieces_.emplace(backlog.last_tag,
                     piece{buffer_ref::share(open_.get()), room, group,

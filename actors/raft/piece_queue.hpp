@@ -32,11 +32,6 @@ public:
   /// Of all ports together: `admits` lets no further backlog begin.
   static constexpr std::size_t backlog_bytes = 8 << 20;
 
-  struct cutting {
-    std::size_t piece_bytes = 0;
-    bool interleaves = false; // other groups' pieces may come between those of a message
-  };
-
   struct piece {
     buffer_ref block;
     std::span<char> bytes; // room for the envelope, then the piece
@@ -51,7 +46,7 @@ public:
 
   /// False: the message is too large, or too much waits.
   bool push(lane_number lane, group_id group, std::span<const std::string_view> parts,
-            cutting how = {most_piece_bytes, false});
+            std::size_t piece_bytes = most_piece_bytes);
   /// Whether a group that can wait should send so much now. If not, `take_admitted` will name it.
   bool admits(group_id group, std::size_t bytes);
   /// The groups that should ask again, in the order of their refusals.

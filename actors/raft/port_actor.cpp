@@ -69,6 +69,7 @@ void port_actor::take_view(network_view_ptr view) {
       flows_.erase(old);
     peer_flow& flow =
         flows_.try_emplace(state.id, state.id, view_->gauges[i], home()).first->second;
+    flow.is_too_old = state.is_too_old;
     if (std::exchange(flow.is_reachable, state.is_reachable()) == state.is_reachable()) continue;
     flow.is_back = flow.is_reachable;
     if (!flow.is_reachable) flow.queue.clear();
@@ -126,9 +127,8 @@ bool port_actor::send(node_id to, lane_number lane, group_id group,
   if (!flow.is_reachable
       && !(flow.window.has_room() && bus_.shard().core().has_interest(flow.subject(lane))))
     return false;
-  const piece_queue::cutting how{flow.gauges->route.piece_bytes(),
-                                 level() >= interleaved_pieces.since};
-  return flow.queue.push(lane, group, parts, how) && send_waiting(flow);
+  return flow.queue.push(lane, group, parts, flow.gauges->route.piece_bytes())
+         && send_waiting(flow);
 }
 
 bool port_actor::admits(node_id to, group_id group, std::uint64_t bytes) {
@@ -144,7 +144,7 @@ route_load port_actor::load(node_id with) const {
   return at->second.recent_bytes >= busy_flow_bytes ? route_load::busy : route_load::quiet;
 }
 
-/// A probe passes the queue. Releases up to 0.2.0 ignore its group.
+/// A probe passes the queue.
 void port_actor::report_backlog(peer_flow& to) {
   note_congestion(to);
   const piece_queue::piece& next = to.queue.front();
@@ -201,13 +201,13 @@ void port_actor::send_control(peer_flow& to, envelope_kind kind, std::size_t cha
 }
 
 envelope port_actor::envelope_for(const peer_flow& to) const {
-  // Without a domain this node has its own level, which an older peer could not read in an ack.
+  // Without a domain this node has its highest level, which the peer may not speak.
   return {.reactor = home().index(),
           .domain = view_->domain,
           .sender = self(),
           .sender_start = network_->start,
           .receiver_start = to.gauges->start,
-          .level = view_->domain == domain_id{} ? first_level : level()};
+          .level = view_->domain == domain_id{} ? floor_level : level()};
 }
 
 // -- receiving ------------------------------------------------------------------------------------
@@ -243,7 +243,7 @@ reassembly& port_actor::channel_of(peer_flow& from, const envelope& head) {
 }
 
 void port_actor::take_piece(peer_flow& from, const envelope& head, std::string_view piece) {
-  if (head.domain != view_->domain || head.domain == domain_id{}) return;
+  if (head.domain != view_->domain || head.domain == domain_id{} || from.is_too_old) return;
   from.recent_bytes += envelope_bytes + piece.size();
   reassembly& channel = channel_of(from, head);
   const reassembly::outcome outcome = channel.on_piece(head, piece);

@@ -78,6 +78,7 @@ private:
     std::vector<std::string> subjects;           // by its reactor, made when first needed
     std::size_t recent_bytes = 0;                // in both directions, of about a second
     bool is_reachable = false, is_back = false;
+    bool is_too_old = false; // its messages are dropped
     bool has_drained = true; // the queue was empty at some time since the last tick
   };
 

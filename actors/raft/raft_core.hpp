@@ -131,9 +131,8 @@ public:
   bool doubts_everything() const { return log().is_in_doubt() && !context_.recalled; }
   /// The message is the append of a leader that lacks an entry which is committed here.
   bool is_contradicted_by(node_id from, const raft_message& message) const;
-  /// The millions of its terms count from now on, and the rest is random. A voter that has
+  /// A server's `term_step`: the millions of a term count, and the rest is random. A voter that has
   /// forgotten its vote could otherwise give two leaders one term, and their entries would match.
-  void use_unique_terms() { context_.term_step = unique_term_step; }
   static constexpr std::uint64_t unique_term_step = 1'000'000;
 
   // Transfers and notes.

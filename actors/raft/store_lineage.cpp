@@ -18,7 +18,7 @@ lineage_record read_lineage(storage::file_system& disk, const std::string& path,
   lineage_record empty;
   const auto bytes = storage::read_file(disk, path);
   if (!bytes && bytes.error().code == errc::not_found) {
-    // A store of release 0.1.0 has told no mark, so it is older than any.
+    // A member's store without this file has told no mark, so it is older than any.
     if (is_member) empty.runs.emplace_back();
     return empty;
   }

@@ -129,6 +129,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Two running JetStream servers have one identity"
           runbook_url: docs/troubleshooting.md#duplicate_server
+      - alert: TroupeLevelTooLow
+        expr: troupe_problems{kind="level_too_low"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The JetStream cluster's protocol level is too low for this release"
+          runbook_url: docs/troubleshooting.md#level_too_low
       - alert: TroupeMetaFailed
         expr: troupe_problems{kind="meta_failed"} > 0
         for: 1m

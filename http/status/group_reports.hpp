@@ -1,8 +1,7 @@
 // The evidence for /stopz: what each server reports of the groups that it leads.
 //
-// The question is a JSZ request, because every release answers that. A server that knows the option
-// `troupe_groups` leaves out the fields that nobody reads here, asks only the streams that it
-// leads, and adds its own `trouble`.
+// The question is a JSZ request with the option `troupe_groups`. With it a server leaves out the
+// fields that nobody reads here, asks only the streams that it leads, and adds its own `trouble`.
 //
 // Pure.
 #pragma once

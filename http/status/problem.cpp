@@ -52,6 +52,9 @@ constinit const std::array<problem_kind_info, problem_kind_count> problem_kinds{
     {"duplicate_server", "critical", "reports",
      "Stop the one that started first or runs on a copy. Start it again only with a `server_name` "
      "and an empty store of its own."},
+    {"level_too_low", "critical", "",
+     "Run release 0.3.0 on all servers, this one included, and then `troupe cluster upgrade`. Or "
+     "take a backup, stop all servers, and start them with this release."},
     {"meta_failed", "critical", "",
      "Check the disk and the log, then restart this server. Its streams go on meanwhile."},
     {"link_down", "critical", "",

@@ -30,6 +30,7 @@ enum class problem_kind : uint8_t {
   cluster_conflict,
   old_store,
   duplicate_server,
+  level_too_low,
   meta_failed,
   link_down,
   cluster_waiting,

@@ -78,8 +78,8 @@ reported_problem problem_without_names(const std::string& server, const problem_
   p.kind = kind.name;
   p.severity = kind.severity;
   p.title = fmt::format("{} of the kind {}", observe::format_count(count, "problem"), kind.name);
-  p.reason = "the names stay on that server, whose monitoring port is more private than this one "
-             "or of an older release; a monitoring login without open_to shows them here";
+  p.reason = "the names stay on that server, whose monitoring port is more private than this one; "
+             "a monitoring login without open_to shows them here";
   p.stands_for = count;
   p.advice = kind.advice;
   return p;

@@ -49,7 +49,10 @@ void check_meta_group(const survey& node, std::vector<finding>& found) {
   if (!meta.conflict.empty())
     add_cluster_finding(found, cluster_conflict, "Two JetStream clusters have met",
                         "both have streams; the servers of the other one are " + meta.conflict);
-  if (!meta.failure.empty()) {
+  if (meta.is_below_floor) {
+    add_cluster_finding(found, level_too_low, "This release cannot serve the JetStream cluster",
+                        meta.failure);
+  } else if (!meta.failure.empty()) {
     add_cluster_finding(found, meta_failed, "This server's member of the meta group has failed",
                         meta.failure);
   } else if (!meta.has_domain) {

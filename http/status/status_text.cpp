@@ -338,10 +338,7 @@ result<status_report> report_top(const top_sample& before, const top_sample& now
   const auto rate = [&](const std::string& name) { return rate_at(old, s, "/" + name, seconds); };
   status_report out;
   out.critical = s.at("/status").text() == "critical";
-  // An older release does not tell its clients' traffic from that of its links.
-  const auto shown = [&](const std::string& name) {
-    return rate(s["client_traffic"].exists() ? "client_traffic/" + name : name);
-  };
+  const auto shown = [&](const std::string& name) { return rate("client_traffic/" + name); };
   out.text = headline_text(s) + verdict_text(s) + problems_text(s, true) + figures_text(s)
              + fmt::format("Per second in {:.0f} messages, {}; out {:.0f} messages, {}\n",
                            shown("in_msgs"), format_bytes(shown("in_bytes")), shown("out_msgs"),

@@ -31,7 +31,7 @@ template <class T>
 concept number_field = std::integral<T> || std::is_enum_v<T>;
 
 /// A value above level 1 begins with these bytes and one for its level. Together they are a number
-/// beyond 64 bits: no value of level 1 begins so, and release 0.1.0 refuses it.
+/// beyond 64 bits: no value of level 1 begins so.
 inline constexpr std::string_view level_mark = "\xff\xff\xff\xff\xff\xff\xff\xff\xff";
 
 class field_writer {
@@ -165,7 +165,7 @@ private:
   level_number level_;
 };
 
-/// Level 1 is for readers of any release.
+/// The default suits a value whose fields are the same at all levels.
 template <class T>
 std::string encode_fields(const T& value, level_number level = first_level) {
   auto out = field_writer::marked(level);

@@ -17,15 +17,14 @@ struct beat_document {
   std::vector<std::string> tags;
   std::int64_t memory_room = 0, disk_room = 0;
   std::vector<std::uint64_t> hears;
-  // The beats of release 0.1.0 lack these.
   bool is_memory_full = false, is_disk_full = false, is_meta_offline = false;
-  std::string release = "0.1.0";
+  std::string release;
   level_number domain_level = first_level;
   std::uint64_t run = 0, frames = 0;
   std::vector<std::uint64_t> peer_stores{}; // node, run and frames of each
   std::int64_t steady = -1, system_epoch = 0, agreed_epoch = 0;
   std::vector<std::int64_t> leads{};
-  bool has_sick_disk = false, finds_cold_claim = false; // since release 0.3.0
+  bool has_sick_disk = false, finds_cold_claim = false, awaits_floor = false;
 };
 
 std::optional<raft::clock_reading> clock_of(const beat_document& in) {
@@ -45,7 +44,7 @@ std::optional<raft::clock_reading> clock_of(const beat_document& in) {
 
 bool is_version_text(std::string_view text) {
   constexpr std::size_t longest = 64;
-  return !text.empty() && text.size() <= longest
+  return text.size() <= longest
          && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
@@ -102,6 +101,7 @@ struct json_record<beat_document> {
       field_if<&beat_document::leads>("leads"),
       field_if<&beat_document::has_sick_disk>("sick_disk"),
       field_if<&beat_document::finds_cold_claim>("cold_claim"),
+      field_if<&beat_document::awaits_floor>("awaits_floor"),
   });
 };
 
@@ -132,6 +132,7 @@ std::string write_beat(const beat& from) {
     out.hears.push_back(value(peer));
   write_store_marks(from, out);
   out.has_sick_disk = from.has_sick_disk;
+  out.awaits_floor = from.awaits_floor;
   out.finds_cold_claim = from.facts.finds_cold_claim;
   if (from.clock) {
     out.steady = from.clock->steady;
@@ -173,6 +174,7 @@ std::optional<beat> read_beat(std::string_view payload) {
   out.facts.finds_cold_claim = in.finds_cold_claim;
   out.clock = clock_of(in);
   out.has_sick_disk = in.has_sick_disk;
+  out.awaits_floor = in.awaits_floor;
   return out;
 }
 

@@ -26,7 +26,7 @@ struct node_facts {
   bool has_streams = false;                    // its domain has some, or without a domain its store
   std::int64_t memory_room = 0, disk_room = 0; // bytes that streams may reserve; -1: any
   bool is_outpost = false;                     // it extends the JetStream of a hub, or may do so
-  level_number domain_level = first_level;     // at which it writes
+  level_number domain_level = floor_level;     // at which it writes
   /// At its limit: it takes no new replicas of that kind.
   bool is_memory_full = false, is_disk_full = false;
   /// Its member of the meta group has failed for good, so it follows no change of the catalog.
@@ -67,12 +67,14 @@ struct beat {
   bool is_fit = false;
   bool is_leaving = false; // the last beat of this incarnation
   node_facts facts;
-  std::vector<incarnation> hears; // of the peers that it hears
-  std::string release{own_release().version};
+  std::vector<incarnation> hears;             // of the peers that it hears
+  std::string release{own_release().version}; // empty: it tells none
   store_mark store{};
   std::vector<peer_mark> peer_stores{}; // as it has heard them last, also before its start
   std::optional<clock_reading> clock{}; // nothing: it has none, or one beyond the bounds
   bool has_sick_disk = false;           // its log is late. If it is unfit, that is the only reason
+  bool awaits_floor =
+      false; // its store stays closed until it may rise: `actors/raft/floor_core.hpp`
 
   bool operator==(const beat&) const = default;
 };

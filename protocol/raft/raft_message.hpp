@@ -60,7 +60,7 @@ struct append_request {
   bool is_established = false;   // `commit` is an entry of this term
   std::optional<doubt_notice> doubt;
   std::vector<log_entry> entries;
-  bool is_lazy = false; // commands may be acked before their sync; from level 2 on
+  bool is_lazy = false; // commands may be acked before their sync
 };
 
 struct append_refusal {

@@ -28,7 +28,7 @@ struct calling_node final : raft::raft_port {
   std::span<const raft::peer_state> peers() const override { return {}; }
   const raft::peer_state* peer(raft::node_id) const override { return nullptr; }
   bool is_fit() const override { return true; }
-  level_number level() const override { return first_level; }
+  level_number level() const override { return floor_level; }
 
   void receive(const call_message& message, std::int64_t times = 1) const {
     for (const std::string bytes = encode_call(message, first_level); times > 0; --times)

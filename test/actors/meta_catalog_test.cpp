@@ -9,6 +9,7 @@ using namespace troupe::jetstream::meta_test;
 
 TEST_CASE("meta catalog: a stream keeps the entry that added it, and gets that of each change") {
   meta_leader f;
+  f.forget_rise();
   f.commit(assignment(10, "S", nodes({1})));
   const meta_catalog copy = f.catalog;
   f.commit(assignment(10, "S", nodes({1}), R"(,"subjects":["s.>"])"));
@@ -71,6 +72,7 @@ TEST_CASE("meta catalog: a stream that makes no sense is an error and changes no
 TEST_CASE(
     "meta catalog: its bytes bring all back, and only the domain and the moves may be missing") {
   meta_leader f;
+  f.forget_rise();
   const catalog_node node{raft::node_id{1}, "n1", "east", {"az:1"}, true};
   f.commit(node);
   f.commit(assignment(10, "S", nodes({2, 1}), R"(,"max_bytes":100)"));

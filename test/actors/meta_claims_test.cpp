@@ -280,8 +280,6 @@ TEST_CASE("claims: the file forgets the prefix of a stream that a crash has kept
 TEST_CASE("claims: the catalog notes the prefix of a stream that has ever had the keys") {
   meta_test::meta_leader f(3);
   const claim_named first{"a", "", {5, "", 0}};
-  CHECK_FALSE(f.core.edit_claims(first).has_changed); // below its level
-  f.use_built_level();
   REQUIRE(f.core.edit_claims(first).has_changed);
   CHECK_FALSE(f.core.edit_claims(claim_named{"b", "", {6, "", 0}}).has_changed);
   REQUIRE(f.create("PLAIN") == 0);
@@ -297,6 +295,6 @@ TEST_CASE("claims: the catalog notes the prefix of a stream that has ever had th
   CHECK(f.catalog.claims()->left == std::vector<left_prefix>{{1}, {stream.id}});
   CHECK(*meta_catalog::decode(f.catalog.encode())->claims() == *f.catalog.claims());
   CHECK_FALSE(f.core.edit_claims(left_prefix{stream.id, prefix_stage::kept}).has_changed);
-  f.commit(stream, built_release.level);
+  f.commit(stream);
   CHECK(f.catalog.claims()->find_left(stream.id) == nullptr);
 }

@@ -75,7 +75,7 @@ TEST_CASE("meta core: a repeated update overwrites none that its caller has not 
   if (is_overtaken) REQUIRE(f.update("S", sized(1, 20)) == 0);
   f.caller.what = api_call::stream_update;
   f.caller.expected_version = seen;
-  const auto received = decode_call(encode_call({1, f.caller}, reserved_restores.since));
+  const auto received = decode_call(encode_call({1, f.caller}, floor_level));
   REQUIRE(received);
   f.caller = std::get<change_call>(received->body);
   CHECK(f.update("S", sized(3, 10)) == (is_overtaken ? no_storage : 0));
@@ -359,7 +359,7 @@ TEST_CASE("meta core: a restore reserves name, subjects and limits until it ends
   meta_leader f(3);
   for (heard_node& node : f.view.nodes)
     node.disk_room = 100;
-  f.use_built_level();
+  f.core.on_view(f.view);
   const std::string config = sized(3, 100) + R"(,"subjects":["s"])";
   f.caller.favorite = raft::node_id{2};
   f.caller.restore = 7;
@@ -407,7 +407,6 @@ TEST_CASE("meta core: a restore reserves name, subjects and limits until it ends
 
 TEST_CASE("meta core: a running restore counts in the placement of the next") {
   meta_leader f(2);
-  f.use_built_level();
   f.caller.favorite = raft::node_id{1};
   f.caller.restore = 7;
   REQUIRE(f.change(api_call::stream_restore, "S") == 0);
@@ -417,13 +416,8 @@ TEST_CASE("meta core: a running restore counts in the placement of the next") {
   CHECK(f.reply.streams.at(0).peers == nodes({2}));
 }
 
-TEST_CASE("meta core: at the first level a restore is only checked") {
+TEST_CASE("meta core: an offer does not replace a stream of the catalog") {
   meta_leader f(1);
-  f.caller.favorite = raft::node_id{1};
-  f.caller.restore = 7;
-  const raft::log_index before = f.last;
-  CHECK(f.change(api_call::stream_restore, "S") == 0);
-  CHECK(f.last == before);
   REQUIRE(f.create("S") == 0);
   const std::uint64_t rival = f.stream("S").id;
   f.core.on_offer(raft::node_id{1}, {{{assignment(10, "S", nodes({1})), 5}}});

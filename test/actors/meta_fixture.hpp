@@ -45,7 +45,7 @@ struct meta_leader {
       core.on_offer(node.id, {});
   }
 
-  raft::log_index commit(const catalog_command& command, level_number level = first_level) {
+  raft::log_index commit(const catalog_command& command, level_number level = floor_level) {
     const auto read = decode_command(encode_command(command, level));
     REQUIRE(read);
     last = last + 1;
@@ -53,11 +53,10 @@ struct meta_leader {
     return last;
   }
 
-  void use_built_level() {
-    view.level = built_release.level;
-    for (heard_node& node : view.nodes)
-      node.level = view.level;
-    core.on_view(view);
+  /// Undoes the leader's rise to the floor: the catalog is empty, and at the first level.
+  void forget_rise() {
+    catalog = {};
+    last = {};
   }
 
   /// The `err_code`, or 0.

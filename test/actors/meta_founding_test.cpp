@@ -223,11 +223,13 @@ TEST_CASE("founding: the only JetStream of a hub serves, and founds for a leaf n
   CHECK(f.founds_at(2h));
 }
 
-TEST_CASE("founding: a node neither joins a domain of a later level nor founds its own") {
+TEST_CASE("founding: a node neither joins a domain of a level that it does not serve nor founds "
+          "its own") {
   forming_node f;
   f.hears(7, 1);
   CHECK(f.joins() == 1);
-  f.in.peers[0].domain_level = own_release().level + 1;
+  const level_number level = GENERATE(floor_level - 1, own_release().level + 1);
+  f.in.peers[0].domain_level = level;
   CHECK(f.at(1h).what == founding_action::none);
-  CHECK(f.at(2h).later_level == own_release().level + 1);
+  CHECK(f.at(2h).unserved_level == level);
 }

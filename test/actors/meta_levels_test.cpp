@@ -12,7 +12,7 @@ using troupe::test::next_release;
 
 namespace {
 
-/// Three nodes that have the next release, at the first level.
+/// Three nodes that have the next release, at the floor.
 struct rolled_cluster : meta_leader {
   rolled_cluster() : meta_leader(3) {
     for (std::size_t node = 0; node < 3; ++node)
@@ -36,7 +36,7 @@ TEST_CASE("levels: no time raises the level, and the command ends once all membe
   rolled_cluster f;
   f.view.now += 1000h;
   f.core.on_view(f.view);
-  CHECK(f.catalog.domain().level == first_level);
+  CHECK(f.catalog.domain().level == floor_level);
   CHECK(f.obstacle().empty());
   const auto run = upgrade_run::begin(f.catalog, f.view);
   REQUIRE(run);
@@ -55,8 +55,8 @@ TEST_CASE("levels: a member that is older, down or unheard keeps the level") {
   rolled_cluster f;
   std::string expected = R"("n3" is down)";
   SECTION("older") {
-    f.install(2, {"0.1.0"});
-    expected = R"("n3" runs 0.1.0)";
+    f.install(2, {"0.3.0", floor_level});
+    expected = R"("n3" runs 0.3.0)";
   }
   SECTION("down") { f.view.nodes[2].is_up = false; }
   SECTION("unheard") { f.view.nodes.pop_back(); }
@@ -64,14 +64,14 @@ TEST_CASE("levels: a member that is older, down or unheard keeps the level") {
   CHECK(f.obstacle() == expected);
   CHECK(says(upgrade_run::begin(f.catalog, f.view).error().context, expected));
   f.core.raise_level();
-  CHECK(f.catalog.domain().level == first_level);
+  CHECK(f.catalog.domain().level == floor_level);
 }
 
 TEST_CASE("levels: releases of one level are ordered by their numbers") {
   rolled_cluster f;
-  f.install(0, {"0.10.0"});
-  f.install(1, {"0.9.0"});
-  f.install(2, {"0.10.0"});
+  f.install(0, {"0.10.0", floor_level});
+  f.install(1, {"0.9.0", floor_level});
+  f.install(2, {"0.10.0", floor_level});
   CHECK(f.obstacle() == R"("n2" runs 0.9.0)");
 }
 
@@ -88,6 +88,29 @@ TEST_CASE("levels: the catalog takes the founder's level, and admits no older no
   const troupe::test::running_release earlier(built_release);
   CHECK_FALSE(meta_catalog::decode(bytes));
   CHECK_FALSE(meta_catalog{}.apply(f.last, f.catalog.domain()));
+}
+
+TEST_CASE("levels: a leader's first command is the rise, and older entries keep their meaning") {
+  const level_number stored = GENERATE(1U, 2U);
+  meta_catalog catalog;
+  REQUIRE(catalog.apply(raft::log_index{1}, domain_state{.level = stored}));
+  const std::string keys = R"(,"metadata":{"troupe.cold_after":"1h"})";
+  REQUIRE(catalog.apply(raft::log_index{2}, assignment(10, "S", nodes({1}), keys)));
+  CHECK_FALSE(catalog.find("A", "S")->moves.has_cold);
+  std::vector<std::pair<catalog_command, level_number>> proposed;
+  const meta_core leader(catalog, [&](const catalog_command& one, level_number level) {
+    proposed.emplace_back(one, level);
+    return raft::log_index{3};
+  });
+  REQUIRE(proposed.size() == 1);
+  CHECK(std::get<domain_state>(proposed[0].first).level == floor_level);
+  CHECK(proposed[0].second == stored);
+}
+
+TEST_CASE("levels: a founder begins at the floor beside an older server") {
+  raft::peer_state older;
+  older.level = floor_level - 1;
+  CHECK(level_to_begin(raft::domain_id{1}, true, {&older, 1}) == floor_level);
 }
 
 TEST_CASE("levels: a feature is refused below its level, with the remedy") {

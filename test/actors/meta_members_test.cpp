@@ -134,8 +134,6 @@ TEST_CASE("members: a stream moves to another cluster only on an order") {
 TEST_CASE("members: without a replacement an evacuation leaves a stream one replica less") {
   changing_cluster f(3);
   REQUIRE(f.create("S", with_replicas(3)) == 0);
-  CHECK(f.order(api_call::server_evacuate, "n3") == 10075);
-  f.use_built_level();
   f.set_up(2, false);
   CHECK(f.order(api_call::server_evacuate, "n3") == 10075);
   f.set_up(2, true);
@@ -149,7 +147,7 @@ TEST_CASE("members: without a replacement an evacuation leaves a stream one repl
   SECTION("a server joins") {
     third = 4;
     f.view.nodes.push_back(node_up(third));
-    f.use_built_level();
+    f.core.on_view(f.view);
   }
   SECTION("the next server is evacuated, and restarts") {
     REQUIRE(f.order(api_call::server_evacuate, "n2") == 0);

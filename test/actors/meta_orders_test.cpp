@@ -144,9 +144,9 @@ TEST_CASE("manager orders: one that throws ends with an error, and can be repeat
   const auto disk = std::make_shared<throwing_disk>();
   ordered_manager f(disk);
   disk->trap = "store.meta";
-  CHECK_FALSE(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level}));
+  CHECK_FALSE(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, floor_level}));
   disk->trap = "catalog";
-  CHECK(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level}));
+  CHECK(f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, floor_level}));
   CHECK(f.parts.storage->directory->identity().domain == value(ordered_domain));
   CHECK_FALSE(f.carry_out<result<void>>(save_catalog{}));
   disk->trap.clear();
@@ -175,7 +175,7 @@ TEST_CASE("manager orders: a node that joins forgets a founding that a crash has
   begun.newest_members = {nodes({1}), {}};
   f.parts.storage->log->write(std::move(begun), nullptr);
   const auto joined =
-      f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, first_level});
+      f.carry_out<result<stored_meta>>(open_domain{ordered_domain, false, floor_level});
   REQUIRE(joined);
   CHECK_FALSE(joined->group.newest_members);
 }

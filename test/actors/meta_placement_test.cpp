@@ -101,12 +101,6 @@ TEST_CASE("placement: a node at its limit takes no replica of that kind") {
   CHECK(f.place(2, R"(,"storage":"memory")") == ", insufficient storage");
 }
 
-TEST_CASE("placement: a node that has not told its limits yet takes replicas") {
-  placing f({node_up(1)});
-  f.view.nodes[0].disk_room = f.view.nodes[0].memory_room = 0;
-  CHECK(f.place(1) == "1");
-}
-
 TEST_CASE("placement: max_bytes has to fit beside the reservations of its kind") {
   placing f({node_up(1)});
   f.view.nodes[0].disk_room = f.view.nodes[0].memory_room = 100;

@@ -33,7 +33,7 @@ struct bench_node final : raft_port {
     return found == known.end() ? nullptr : &*found;
   }
   bool is_fit() const override { return true; }
-  level_number level() const override { return first_level; }
+  level_number level() const override { return floor_level; }
 
   node_id id{};
   reactor* place = nullptr;

@@ -266,4 +266,22 @@ TEST_CASE("liveness: a member below the level of the domain is down", "[raft]") 
   CHECK(f.hear().changes.at(0).status == liveness_status::too_old);
 }
 
+TEST_CASE("liveness: a member that writes below the floor is down, and is named once", "[raft]") {
+  watching_node f;
+  node_facts own = f.core.own().facts;
+  own.domain = f.theirs.facts.domain = domain_id{1};
+  f.core.set_facts(own);
+  f.theirs.is_fit = false;
+  f.hear();
+  f.theirs.is_fit = true;
+  f.theirs.facts.domain_level = floor_level - 1;
+  f.theirs.awaits_floor = GENERATE(false, true);
+  CHECK(f.hear().changes.size() == (f.theirs.awaits_floor ? 0 : 1));
+  CHECK((f.peer().is_too_old && !f.peer().is_up));
+  CHECK(f.hear().changes.empty());
+  f.theirs.facts.domain_level = floor_level;
+  f.hear();
+  CHECK((f.peer().is_up && !f.peer().is_too_old));
+}
+
 } // namespace troupe::raft

@@ -121,22 +121,20 @@ TEST_CASE("raft pieces: a queue holds its bound and one large message", "[raft]"
 TEST_CASE("raft pieces: groups take turns, and each keeps its order", "[raft]") {
   buffer_pool pool;
   const std::string large(900'000, 'l'), middle(100'000, 'm');
-  for (const bool interleaves : {true, false}) {
-    piece_queue queue(pool);
-    const auto push = [&](std::uint64_t group, std::string_view body) {
-      CHECK(queue.push({}, group_id{group}, std::array{body}, {16384, interleaves}));
-    };
-    push(1, large);
-    push(1, "behind");
-    push(2, middle);
-    push(3, "beat");
-    CHECK((piece_channel().carry(queue)
-           == std::vector<std::string>{"beat", middle, large, "behind"}));
-    push(1, large);
-    queue.pop();
-    push(3, "beat");
-    CHECK(queue.front().group == group_id{interleaves ? 3U : 1U});
-  }
+  piece_queue queue(pool);
+  const auto push = [&](std::uint64_t group, std::string_view body) {
+    CHECK(queue.push({}, group_id{group}, std::array{body}, 16384));
+  };
+  push(1, large);
+  push(1, "behind");
+  push(2, middle);
+  push(3, "beat");
+  CHECK(
+      (piece_channel().carry(queue) == std::vector<std::string>{"beat", middle, large, "behind"}));
+  push(1, large);
+  queue.pop();
+  push(3, "beat");
+  CHECK(queue.front().group == group_id{3});
 }
 
 TEST_CASE("raft pieces: groups wait for a backlog in their order, but small messages pass",

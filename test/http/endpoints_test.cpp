@@ -323,7 +323,7 @@ TEST_CASE("varz: sums the reactors and counts requests", "[http]") {
   "server_name": "n1",
   "version": "2.15.4",
   "proto": 1,
-  "go": "troupe0.1.0",
+  "go": "troupe9.9.9",
   "host": "0.0.0.0",
   "port": 4222,
   "max_connections": 65536,

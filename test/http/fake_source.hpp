@@ -30,7 +30,7 @@ struct fake_source : monitor_source {
     a_node.options = options;
     a_node.server_id = "NID";
     a_node.server_name = "n1";
-    a_node.runtime = "troupe0.1.0";
+    a_node.runtime = "troupe9.9.9";
     a_node.host = "0.0.0.0";
     a_node.port = 4222;
     a_node.start = fixed_now() - std::chrono::hours{26};

@@ -65,6 +65,8 @@ TEST_CASE("replica pages: each state of the meta group has its text in healthz",
   node.meta.failure = "a bad file";
   CHECK(node.fault() == "JetStream meta layer is not running: a bad file");
   CHECK(node.problems_after(0s) == "meta_failed");
+  node.meta.is_below_floor = true;
+  CHECK(node.problems_after(0s) == "level_too_low");
   node.meta.is_single = true;
   CHECK(node.fault().empty());
 }

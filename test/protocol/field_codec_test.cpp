@@ -29,7 +29,7 @@ TEST_CASE("field codec: a field travels from its level on, and an earlier releas
   CHECK(early == "\2\1\3\4\6");
   CHECK(late == std::string(9, '\xff') + char{next_level} + "\2\1\2\3\4\5\6");
   CHECK_FALSE(decode_fields<records>(late));
-  std::string_view unaware = late; // release 0.1.0 begins each value with a number
+  std::string_view unaware = late; // a reader of level 1 begins each value with a number
   CHECK_FALSE(codec::take_number(unaware));
   const troupe::test::running_release as(troupe::test::next_release);
   CHECK(decode_fields<records>(late) == both);
@@ -55,8 +55,10 @@ TEST_CASE("envelope: it has the writer's level, and a reader takes each up to it
   CHECK(passes(next_level));
 }
 
-TEST_CASE("beat: one without a release is of 0.1.0, and a release is one word") {
+TEST_CASE("beat: one without a release or level is read, and a release is one word") {
   const std::string front = R"({"level":1,"node":1,"start":1,"reactors":1)";
-  CHECK(raft::read_beat(front + "}").value().release == "0.1.0");
+  CHECK(raft::read_beat(front + "}").value().release.empty());
+  CHECK(raft::read_beat(front + "}").value().facts.domain_level == first_level);
+  CHECK(raft::read_beat(front + R"(,"awaits_floor":true})").value().awaits_floor);
   CHECK_FALSE(raft::read_beat(front + R"(,"release":"1\n2"})"));
 }

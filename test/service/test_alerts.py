@@ -4,6 +4,7 @@ import contextlib
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import time
 import unittest
@@ -18,9 +19,11 @@ from harness.held_threads import hung_reactors  # noqa: E402
 from harness.jetstream import Asker  # noqa: E402
 from harness.jetstream_cluster import Node  # noqa: E402
 from harness.nkeys import Operator  # noqa: E402
+from harness.older_member import older_member  # noqa: E402
 from harness.replica_case import ON, ReplicaCase  # noqa: E402
 from harness.server import Timeout  # noqa: E402
 from prometheus import Prometheus, instance  # noqa: E402
+from test_floor import STORES  # noqa: E402
 from test_replicas_old_store import await_witness, put_back  # noqa: E402
 from test_stuck_jobs import order  # noqa: E402
 from test_supervision import BUDGET, FLAG, await_row, fail  # noqa: E402
@@ -104,6 +107,13 @@ class Faults(ReplicaCase):
 
     def fault_meta_keeps_failing(self) -> Alerts:
         return {"TroupeMetaFailed": self.exhaust_restarts(self.trio()[0].server, "meta")}
+
+    def fault_upgrade_before_the_level_has_risen(self) -> Alerts:
+        (node,) = self.plan([ON])
+        subprocess.run(["tar", "-xzf", STORES / "level-2.tar.gz", "-C", Path(node.store).parent], check=True)
+        node.start()
+        self.enterContext(older_member(node))
+        return {"TroupeLevelTooLow": node.server}
 
     def fault_stream_keeps_failing(self) -> Alerts:
         node, _ = self.stopped()

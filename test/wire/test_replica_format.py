@@ -1,5 +1,6 @@
 """The stores of clusters in format 2. The archives are never written again: a failure here is a broken promise."""
 
+import hashlib
 import json
 import pathlib
 import signal
@@ -53,14 +54,12 @@ class Released(ReplicaCase):
         """Its files have a restore of R on n1, and S and JOBS evacuated from n2. Only the logs have the stream LATE."""
         nodes = self.plan([ON] * 3)
         expected = self.unpack("level-2.tar.gz")
-        nodes[0].start()
-        self.assertNotIn("error", self.at(nodes[0]).api("STREAM.INFO.LATE"))
-        self.cluster.start(nodes[1])
-        self.cluster.start(nodes[2])
+        self.cluster.start()
+        self.assertNotIn("error", self.at(nodes[0]).insist("$JS.API.STREAM.INFO.LATE"))
         for stream in ("S", "JOBS"):
             wait_until(lambda s=stream: len(self.group(s).get("replicas", [])) == 2 and "desired" not in self.group(s), "the replicas")
         self.compare(nodes, expected)
-        self.assertEqual([node.server.json("/statusz")["jetstream"]["releases"]["level"] for node in nodes], [2] * 3)
+        self.assertEqual([node.server.json("/statusz")["jetstream"]["releases"]["level"] for node in nodes], [3] * 3)
         self.assertNotIn("file of the catalog", self.cluster.log())
         self.stream("R")
 
@@ -88,6 +87,24 @@ class Released(ReplicaCase):
         self.cluster.start()
         self.compare(nodes, expected)
         self.assertNotRegex(self.cluster.log(), r"\[ERR\] (?!Error trying to connect)|damaged|copies what it lacks")
+
+    def test_a_cluster_of_release_0_3_0(self) -> None:
+        """That release wrote it, and was killed. BIG has drafts. `state.json` has a digest of its answer for each message."""
+        nodes = self.plan([ON] * 3)
+        folder = pathlib.Path(nodes[0].store).parent
+        subprocess.run(["tar", "-xJf", STORES / "cluster-aa285a15.tar.xz", "-C", folder], check=True)
+        state = json.loads((folder / "state.json").read_text())
+        for node in nodes:
+            node.store, node.cluster = str(folder / "store" / node.name), "c"
+        self.cluster.start()
+        for node, stream in zip(nodes * 2, ("BIG", "LOG", "JOBS", "KEYS", "LAZY", "BIG"), strict=True):
+            a = self.lead(node, stream)
+            self.assertEqual(a.api(f"STREAM.INFO.{stream}")["state"]["messages"], state[f"{stream} messages"])
+            for seq in range(state[f"{stream} first_seq"], state[f"{stream} last_seq"] + 1):
+                message = a.api(f"STREAM.MSG.GET.{stream}", {"seq": seq}).get("message")
+                digest = message and hashlib.sha256(json.dumps(message, sort_keys=True).encode()).hexdigest()[:12]
+                self.assertEqual(digest, state[f"{stream} {seq}"], (stream, seq))
+        self.assertNotRegex(self.cluster.log(), "damaged|copies what it lacks")
 
     def test_votes_of_a_memory_stream_and_fences_of_acks(self) -> None:
         """M has had seven terms. The consumer C of S has two jobs out, and its namesake had delivered the first."""

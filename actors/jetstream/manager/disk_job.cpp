@@ -82,12 +82,10 @@ result<void> open_and_spawn(const manager_parts& parts, disk_job& job) {
     job.carried.files = restored->memory;
     setup.awaits_catalog = restored->awaits_catalog;
   }
-  if (std::holds_alternative<release_copy>(job.order))
-    setup.awaits_catalog = parts.tools->cluster->level.get() >= held_publishes.since;
+  if (std::holds_alternative<release_copy>(job.order)) setup.awaits_catalog = true;
   // An import or an earlier release may have stored such a configuration.
   if (storage::stream_meta meta = job.stream.meta;
-      meta.id != 0 && !std::exchange(meta.has_cold, true) && is_tiered_stream(setup.config)
-      && (!parts.tools->cluster || parts.tools->cluster->level.get() >= cold_storage.since)) {
+      meta.id != 0 && !std::exchange(meta.has_cold, true) && is_tiered_stream(setup.config)) {
     if (auto ok = parts.storage->directory->update(meta); !ok) return ok;
     job.done.stored = job.stream.meta = std::move(meta);
   }

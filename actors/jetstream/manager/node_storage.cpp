@@ -21,7 +21,6 @@ namespace {
 
 /// A stream in a group commit has up to three files open; the rest is for permits.
 constexpr std::size_t descriptors_per_lane = 8;
-constexpr const char* removed_file = "/removed";
 
 result<void> check_directories(const std::string& store_dir) {
   std::error_code ignored;
@@ -84,7 +83,7 @@ void fit_to_volume(node_storage& node, storage::log_options& log) {
 result<void> open_log(node_storage& node, std::int64_t max_storage) {
   constexpr std::int64_t smallest_part = 1 << 20, parts_in_limit = 32;
   const std::string& path = node.directory->path();
-  const auto mark = node.disk->open(path + removed_file);
+  const auto mark = node.disk->open(path + node_storage::removed_file);
   if (!mark && mark.error().code != errc::not_found) return mark.error();
   node.was_removed = static_cast<bool>(mark);
   storage::log_options options{path + "/log", path + "/quarantine", node.keys,

@@ -30,6 +30,8 @@ class claim_file;
 struct cold_tools;
 
 struct node_storage {
+  static constexpr const char* removed_file = "/removed";
+
   /// Its errors keep the node from starting, or refuse a reload.
   static result<std::shared_ptr<node_storage>> open(const config::server_options& options,
                                                     const storage_setup& setup);

@@ -64,12 +64,12 @@ std::string upgraded_text(level_number from, level_number to) {
 
 level_number level_to_begin(raft::domain_id domain, bool founds,
                             std::span<const raft::peer_state> heard) {
-  level_number spoken = own_release().level, in_force = first_level;
+  level_number spoken = own_release().level, in_force = floor_level;
   for (const raft::peer_state& peer : heard) {
     if (founds) spoken = std::min(spoken, peer.level);
     if (peer.facts.domain == domain) in_force = std::max(in_force, peer.facts.domain_level);
   }
-  return founds ? spoken : std::min(spoken, in_force);
+  return founds ? std::max(spoken, floor_level) : std::min(spoken, in_force);
 }
 
 level_number common_level(const meta_catalog& catalog, const domain_view& view) {

@@ -1,5 +1,5 @@
 // Decides whether a domain can raise its protocol level, and when `troupe cluster upgrade` is done.
-// Only that command raises the level: until then each server can go back to its earlier release.
+// Above the floor only that command raises the level, so until then each server can go back.
 //
 // Pure; times are those of the steady clock.
 #pragma once
@@ -16,6 +16,7 @@
 namespace troupe::jetstream {
 
 /// For a node that enters a domain: the highest that all founders speak, or the domain's.
+/// It is never below the floor.
 level_number level_to_begin(raft::domain_id domain, bool founds,
                             std::span<const raft::peer_state> heard);
 /// The highest level that all members speak. A member that is down may come back with any release.

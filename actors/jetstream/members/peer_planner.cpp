@@ -127,15 +127,9 @@ peer_planner::outcome peer_planner::evacuate(stream_assignment& stream, raft::no
     const auto up =
         std::ranges::count_if(rest, [this](raft::node_id one) { return view_.is_up(one); });
     if (up <= config.num_replicas / 2 || up <= std::ssize(rest) / 2) return why;
-    if (catalog_.domain().level < shrinking_evacuation.since) {
-      why->description += "; after `troupe cluster upgrade` it can go on with one replica less";
-      return why;
-    }
     wish(stream, config, std::move(rest), stream.moves.change.kind);
   }
-  if (catalog_.domain().level >= shrinking_evacuation.since
-      && std::ssize(stream.goal()) < config.num_replicas)
-    stream.moves.evacuated.push_back(node);
+  if (std::ssize(stream.goal()) < config.num_replicas) stream.moves.evacuated.push_back(node);
   return std::nullopt;
 }
 

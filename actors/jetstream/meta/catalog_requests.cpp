@@ -273,10 +273,8 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
   if (!call) return r->refuse(api_errc::no_limits);
   if (is_scoped) call->body = R"({"config":)" + to_json(asked.config) + "}";
   const bool migrates = r->route.purpose == request_purpose::migration;
-  // Public chunks stay here if they can: route permissions may block them, and without
-  // `private_transfers` another node would expose a command's backup to clients.
-  const bool is_private =
-      r->route.is_operator() && context_.port.level() >= private_transfers.since;
+  // Public chunks stay here if they can, since route permissions may block them.
+  const bool is_private = r->route.is_operator();
   // A command's first call has no favorite, or its node would get all streams. The chosen node
   // calls again.
   const bool may_stay = r->request->route.deadline != nanos{} || (!migrates && !is_private);
@@ -298,7 +296,7 @@ void catalog_requests::restore(const routed_ptr& r, const caller& of) {
 }
 
 /// A node takes no requests of an account that it has not loaded, so it is asked to load it. If it
-/// does not, as 0.2.0 or without its resolver, this node tries in its place.
+/// does not, as without its resolver, this node tries in its place.
 void catalog_requests::pass_restore(const routed_ptr& r, raft::node_id to) {
   const raft::node_id self = context_.port.self();
   const nanos now = context_.now();

@@ -80,8 +80,7 @@ void domain_report::spread_leaders(const std::map<raft::node_id, raft::incarnati
   std::unique_lock lock(setup_.local->mutex);
   const nanos delay = setup_.local->options.leader_spread_delay, now = port_.home().now();
   lock.unlock();
-  // Below that level a leader does not know whether an operator has chosen it.
-  if (!spread_.is_due(up, delay, now) || port_.level() < spreading_leaders.since) return;
+  if (!spread_.is_due(up, delay, now)) return;
   cluster_board& board = *setup_.tools->board;
   const auto all = board.with_directory([](const auto& streams) { return streams.entries(); });
   for (const auto& [stream, to] : spread_.plan(all, board.leads.streams(), now))

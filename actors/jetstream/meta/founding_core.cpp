@@ -88,11 +88,13 @@ raft::domain_id domain_of_hub(const founding_input& in) {
   return out;
 }
 
-level_number later_level_of(const founding_input& in, raft::domain_id domain) {
+/// Returns 0 if this release serves the domain. The highest level counts, since it only rises.
+level_number unserved_level_of(const founding_input& in, raft::domain_id domain) {
+  level_number level = domain == in.domain ? floor_level : 0;
   for (const std::vector<beating_node>* nodes : {&in.peers, &in.hub})
     for (const beating_node& node : *nodes)
-      if (node.domain == domain && !speaks_level(node.domain_level)) return node.domain_level;
-  return 0;
+      if (node.domain == domain) level = std::max(level, node.domain_level);
+  return level >= floor_level && speaks_level(level) ? 0 : level;
 }
 
 } // namespace
@@ -115,8 +117,8 @@ founding_step founding_core::step(const founding_input& in, nanos now) {
     }
   }
   if (out.domain == raft::domain_id{}) return form(in, std::move(out), now);
-  out.later_level = later_level_of(in, out.domain);
-  if (out.later_level != 0) out.what = founding_step::action::none;
+  out.unserved_level = unserved_level_of(in, out.domain);
+  if (out.unserved_level != 0) out.what = founding_step::action::none;
   return out;
 }
 

@@ -27,7 +27,7 @@ struct beating_node {
   raft::domain_id domain{};
   bool has_streams = false;
   bool is_outpost = false; // it has a remote by which it may extend a hub
-  level_number domain_level = first_level;
+  level_number domain_level = floor_level;
 };
 
 struct founding_input {
@@ -43,12 +43,12 @@ struct founding_input {
 
 struct founding_step {
   enum class action : std::uint8_t { none, found, join } what = action::none;
-  raft::domain_id domain{};     // to join
-  bool is_single = false;       // it serves the API alone, as without a cluster
-  std::string awaited;          // why it neither founds nor joins
-  std::string conflict;         // with another domain
-  bool stays_apart = false;     // from a hub that it could extend
-  level_number later_level = 0; // of `domain`, if this release does not speak it
+  raft::domain_id domain{};        // to join
+  bool is_single = false;          // it serves the API alone, as without a cluster
+  std::string awaited;             // why it neither founds nor joins
+  std::string conflict;            // with another domain
+  bool stays_apart = false;        // from a hub that it could extend
+  level_number unserved_level = 0; // of `domain`, if it is below the floor or above this release
 };
 
 class founding_core {

@@ -25,19 +25,19 @@ struct stored_meta {
 struct open_domain {
   raft::domain_id domain{};
   bool founds = false;              // this node is the only voter
-  level_number level = first_level; // with which a store begins that domain
+  level_number level = floor_level; // with which a store begins that domain
 };
 
 /// Raises the level of the store and of the node first, if the catalog's is higher.
 struct save_catalog {
   catalog_snapshot snapshot;
-  level_number level = first_level;
+  level_number level = floor_level;
 };
 
 /// For a transfer, on the thread of the catalog's file.
 struct encode_catalog {
   catalog_snapshot snapshot;
-  level_number level = first_level;
+  level_number level = floor_level;
 };
 struct parse_catalog {
   std::string bytes;

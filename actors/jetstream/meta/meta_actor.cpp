@@ -25,6 +25,7 @@
 #include "actors/jetstream/report/cluster_board.hpp"
 #include "actors/jetstream/stream/stream_turns.hpp"
 #include "actors/observe/logger.hpp"
+#include "actors/raft/floor_core.hpp"
 #include "actors/raft/raft_network.hpp"
 #include "actors/reactor/cluster_clock.hpp"
 #include "actors/reactor/machine_port.hpp"
@@ -36,6 +37,10 @@ namespace {
 constexpr std::chrono::milliseconds survey_interval{250}, survey_interval_while_forming{25};
 constexpr std::chrono::seconds open_again_after{1}, warn_of_wait_after{5};
 constexpr std::size_t meta_restarts = 5;
+
+std::string unserved_level_text(level_number level) {
+  return level < floor_level ? raft::low_level_text(level) : later_level_text(level);
+}
 
 class meta_actor final : public pinned<meta_handle::base> {
 public:
@@ -319,8 +324,7 @@ void meta_actor::serve(raft::node_id from, call_body call, call_port::on_reply r
 void meta_actor::tell_cold_actor() {
   claim_domain now{.is_single = standing_.is_single};
   if (meta_ && meta_->has_been_current()) {
-    now.has_low_level = context_.port.level() < cold_storage.since;
-    if (!now.has_low_level) now.state = meta_->catalog().claims();
+    now.state = meta_->catalog().claims();
     now.is_current = meta_->member().leader() != raft::node_id{} && meta_->member().is_current();
     now.term = meta_->leading_term();
   }
@@ -391,7 +395,7 @@ raft::node_facts meta_actor::own_facts() const {
   raft::node_facts own = setup_.configured();
   const stream_catalog& local = *setup_.local;
   own.domain = domain_;
-  own.domain_level = domain_ != raft::domain_id{} ? context_.port.level() : first_level;
+  own.domain_level = domain_ != raft::domain_id{} ? context_.port.level() : floor_level;
   // Until the streams are open, the configured limits count: a default lacks the streams' size.
   if (to_manager_) {
     own.memory_room = local.usage->memory.limit;
@@ -475,8 +479,8 @@ void meta_actor::follow(founding_step step) {
     log::error("JetStream: these servers have streams of another JetStream cluster: {}. The two "
                "do not merge; separate them, or start the servers of one with empty stores",
                step.conflict);
-  if (step.later_level > standing_.later_level)
-    log::error("JetStream cannot serve: {}", later_level_text(step.later_level));
+  if (step.unserved_level != standing_.unserved_level && step.unserved_level != 0)
+    log::error("JetStream cannot serve: {}", unserved_level_text(step.unserved_level));
   if (step.stays_apart && !standing_.stays_apart)
     log::warn("JetStream not extended: this side has a JetStream of its own, or a server without "
               "the system account's remote. Give it a domain of its own, or set `extension_hint`");
@@ -539,7 +543,9 @@ void meta_actor::report() {
   out.conflict = standing_.conflict;
   out.clock_error = cluster_clock::of_process().error();
   out.is_clock_unverified = cluster_clock::of_process().read().trust == clock_trust::unverified;
-  out.failure = standing_.later_level != 0 ? later_level_text(standing_.later_level) : failure_;
+  const level_number unserved = standing_.unserved_level;
+  out.failure = unserved != 0 ? unserved_level_text(unserved) : failure_;
+  out.is_below_floor = unserved != 0 && unserved < floor_level;
   out.restarted = {restarts_.total(), last_failure_};
   out.is_offline = open_at_ == nanos::max();
   out.stands_aside = context_.port.stands_aside();

@@ -12,13 +12,13 @@ void fields(auto& io, change_call& x) {
   io(a.max_memory, a.max_storage, a.max_streams, a.max_consumers, a.max_ack_pending,
      a.memory_max_stream_bytes, a.storage_max_stream_bytes, a.max_bytes_required);
   io(x.server.max_ack_pending, x.server.max_request_batch, x.server.duplicate_window);
-  // The two share a place, which release 0.2.0 ignores in an update.
-  if (x.what == api_call::stream_update) io.since(reserved_restores.since, x.expected_version);
-  else io.since(reserved_restores.since, x.restore);
+  // The two share a place.
+  if (x.what == api_call::stream_update) io.since(2, x.expected_version);
+  else io.since(2, x.restore);
 }
 void fields(auto& io, offered_stream& x) {
   io(x.stream, x.stream.moves.group, x.last);
-  io.since(cold_storage.since, x.stream.moves.has_cold);
+  io.since(3, x.stream.moves.has_cold);
 }
 void fields(auto& io, offer_call& x) { io(x.streams); }
 void fields(auto& io, step_down_call& x) { io(x.body); }
@@ -31,7 +31,7 @@ void fields(auto& io, node_report& x) {
 void fields(auto& io, stream_version& x) { io(x.account, x.name, x.version); }
 void fields(auto& io, held_stream& x) {
   io(x.account, x.name, x.version);
-  io.since(reserved_restores.since, x.config);
+  io.since(2, x.config);
 }
 void fields(auto& io, ended_restores& x) { io(x.restores); }
 void fields(auto& /*io*/, restores_call& /*x*/) {}
@@ -58,7 +58,7 @@ void fields(auto& io, dismissal_call& x) { io(x.as_of, x.is_final); }
 void fields(auto& io, call_reply& x) {
   io(x.outcome, x.index, x.response, x.streams, x.has_changed, x.report, x.standings,
      x.has_empty_store);
-  io.since(reserved_restores.since, x.restoring);
+  io.since(2, x.restoring);
 }
 void fields(auto& io, call_message& x) { io(x.id, x.body); }
 

@@ -123,8 +123,7 @@ struct dismissal_call {
   bool is_final = false; // otherwise it is taken back to hand its streams over
 };
 
-/// Asks a node about an account. One that asks for nothing has the node load the account, which
-/// 0.2.0 does not do.
+/// Asks a node about an account. One that asks for nothing has the node load the account.
 struct report_call {
   std::string account;
   std::vector<std::string> streams; // their infos are wanted
@@ -184,8 +183,7 @@ struct call_message {
 std::string encode_call(const call_message& message, level_number level);
 std::optional<call_message> decode_call(std::string_view bytes);
 
-/// Makes the reply to a `standings_call`. The voters of stranded replicas travel in its `response`,
-/// which releases up to 0.2.0 neither write nor read there.
+/// Makes the reply to a `standings_call`. The voters of stranded replicas travel in its `response`.
 call_reply standings_reply(std::vector<group_standing> all);
 /// Returns the standings of such a reply, by group.
 std::map<std::uint64_t, stranded_board::standing> standings_in(const call_reply& reply);

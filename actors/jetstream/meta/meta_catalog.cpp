@@ -10,6 +10,9 @@
 
 namespace troupe::jetstream {
 
+/// Stored entries and catalogs of lower levels have no cold messages, whatever their metadata says.
+constexpr level_number first_cold_level = 3;
+
 void fields(auto& io, catalog_node& x) { io(x.id, x.name, x.cluster, x.tags, x.has_offered); }
 void fields(auto& io, stream_tombstone& x) { io(x.id, x.account, x.name, x.nodes); }
 void fields(auto& io, stream_removal& x) { io(x.account, x.name); }
@@ -20,12 +23,12 @@ void fields(auto& io, domain_state& x) { io(x.level, x.rescues, x.departures); }
 template <class Codec>
 void fields(Codec& io, stream_moves& x) {
   constexpr unsigned cold_bit = 0x40;
-  const unsigned cold = io.level() >= cold_storage.since ? cold_bit : 0;
+  const unsigned cold = io.level() >= first_cold_level ? cold_bit : 0;
   peer_change& change = x.change;
   auto kind = static_cast<std::uint8_t>(std::to_underlying(change.kind) | (x.has_cold ? cold : 0));
   io(x.group, x.founder, x.leaving, kind, change.wanted, change.origin, change.origin_config,
      change.began);
-  io.since(shrinking_evacuation.since, x.evacuated);
+  io.since(2, x.evacuated);
   if constexpr (std::same_as<Codec, field_reader>) {
     change.kind = static_cast<change_kind>(kind & ~cold);
     x.has_cold = (kind & cold) != 0;
@@ -87,7 +90,7 @@ result<void> meta_catalog::apply(raft::log_index at, const catalog_command& comm
 
 bool meta_catalog::has_cold(const stream_assignment& stream) const {
   return stream.moves.has_cold
-         || (domain_.level >= cold_storage.since
+         || (domain_.level >= first_cold_level
              && is_tiered_stream(*account(stream.account).registry.find(stream.name)));
 }
 
@@ -136,7 +139,7 @@ result<void> meta_catalog::put(stream_assignment stream) {
   if (stream.peers.empty() || config->name != stream.name)
     return error{errc::malformed, "a stream has no peers, or two names"};
   end_restore(stream.account, stream.name);
-  stream.moves.has_cold |= domain_.level >= cold_storage.since && is_tiered_stream(*config);
+  stream.moves.has_cold |= domain_.level >= first_cold_level && is_tiered_stream(*config);
   // A stream that comes back, as from an old store, keeps what is left of its objects.
   if (const left_prefix* left = claims_->find_left(stream.id))
     edit_claims(left_prefix{stream.id, prefix_stage::deleted, left->claim});
@@ -326,11 +329,11 @@ std::string catalog_image::encode() const {
   out(tombstones, domain);
   for (const assignment_ptr& stream : streams)
     out(stream->moves);
-  out.since(reserved_restores.since, restores.size());
+  out.since(2, restores.size());
   for (const assignment_ptr& stream : restores)
-    out.since(reserved_restores.since, *stream);
-  if (!consumers.empty() || claims) out.since(kept_consumers.since, consumers);
-  if (claims) out.since(cold_storage.since, *claims);
+    out.since(2, *stream);
+  if (!consumers.empty() || claims) out.since(2, consumers);
+  if (claims) out.since(first_cold_level, *claims);
   return out.take();
 }
 
@@ -345,14 +348,14 @@ result<meta_catalog> meta_catalog::decode(std::string_view bytes) {
     in(state);
     for (stream_assignment& stream : streams)
       in(stream.moves);
-    if (in.level() >= reserved_restores.since) restores = read_catalog_list<stream_assignment>(in);
+    if (in.level() >= 2) restores = read_catalog_list<stream_assignment>(in);
   }
   meta_catalog out;
-  if (in.level() >= kept_consumers.since && !in.is_done())
+  if (in.level() >= 2 && !in.is_done())
     for (const consumer_edit& list : read_catalog_list<consumer_edit>(in))
       out.consumers_.apply(list);
   claim_state claims;
-  if (!in.is_done()) in.since(cold_storage.since, claims);
+  if (!in.is_done()) in.since(first_cold_level, claims);
   out.claims_ = std::make_shared<const claim_state>(std::move(claims));
   if (!in.is_done()) return error{errc::malformed, "the catalog is malformed"};
   if (auto ok = out.set_domain(state); !ok) return ok.error();

@@ -98,12 +98,10 @@ void meta_core::set_level(level_number level) {
 std::string meta_core::raise_level() {
   set_level(common_level(catalog_, view_));
   const level_number level = catalog_.domain().level;
-  std::string excluded;
-  if (level > first_level)
-    excluded = "Servers that speak at most protocol level " + std::to_string(level - 1)
-               + " cannot join it.\n";
   return "The cluster has protocol level " + std::to_string(level)
-         + ". A higher one needs all servers up, with a release that speaks it.\n" + excluded;
+         + ". A higher one needs all servers up, with a release that speaks it.\n"
+           "Servers that speak at most protocol level "
+         + std::to_string(level - 1) + " cannot join it.\n";
 }
 
 std::vector<raft::node_id> meta_core::voters() const {
@@ -314,9 +312,7 @@ call_reply meta_core::restore(const change_call& call) {
   if (auto why = place_stream(catalog_, request, stream.peers)) return refusal_of(call, *why);
   out.streams.emplace_back().peers = stream.peers;
   const auto own = std::ranges::find(stream.peers, call.favorite);
-  if (call.restore == 0 || own == stream.peers.end()
-      || catalog_.domain().level < reserved_restores.since)
-    return out;
+  if (call.restore == 0 || own == stream.peers.end()) return out;
   std::iter_swap(stream.peers.begin(), own);
   if (auto why = propose_for_client(restore_begin{std::move(stream)}))
     return refusal_of(call, *why);
@@ -333,8 +329,7 @@ void meta_core::on_ended(const ended_restores& ended) {
 call_reply meta_core::edit_consumers(raft::node_id from, const consumer_edit& edit) {
   call_reply out;
   const assignment_ptr stream = catalog_.find(edit.account, edit.stream);
-  if (!stream || stream->id != edit.id || !has_node(stream->peers, from)
-      || catalog_.domain().level < kept_consumers.since)
+  if (!stream || stream->id != edit.id || !has_node(stream->peers, from))
     out.response = "the catalog does not have the stream on this server";
   else out.response = catalog_.consumers().objection_to(edit);
   out.has_changed = out.response.empty() && !edit.is_empty();
@@ -353,9 +348,7 @@ call_reply meta_core::edit_claims(claim_edit edit) {
   if (joined != nullptr)
     std::erase_if(joined->left, [&](const auto& one) { return streams.contains(one.stream_id); });
   call_reply out;
-  if (catalog_.domain().level < cold_storage.since)
-    out.response = "the cluster's protocol level is below 3";
-  else if (prefix != nullptr && streams.contains(prefix->stream_id))
+  if (prefix != nullptr && streams.contains(prefix->stream_id))
     out.response = "a stream has this prefix";
   else if (prefix != nullptr && prefix->stage == prefix_stage::kept
            && catalog_.tombstones().contains(prefix->stream_id))

@@ -26,10 +26,13 @@ public:
   /// Appends the command to the group's log at that level, and returns its index.
   using proposer = std::function<raft::log_index(const catalog_command&, level_number)>;
 
+  /// The first command raises a catalog that is below `floor_level`.
   meta_core(meta_catalog committed, proposer propose, std::uint64_t seed = 0)
       : catalog_(std::move(committed)), propose_(std::move(propose)),
         members_(catalog_, view_, seed,
-                 [this](const catalog_command& one) { this->propose(one); }) {}
+                 [this](const catalog_command& one) { this->propose(one); }) {
+    set_level(floor_level);
+  }
   meta_core(const meta_core&) = delete;
   meta_core& operator=(const meta_core&) = delete;
 

@@ -332,7 +332,6 @@ void meta_replica::exchange_catalog() {
     if (const auto* asked = std::get_if<head_request>(&note)) asking[one.from] = *asked;
     else if (one.from != member_.leader() || !member_.is_receiving() || is_saving_) continue;
     else if (const auto* piece = std::get_if<note_piece>(&note)) on_piece(*piece);
-    else on_snapshot(std::move(one.body));
   }
   if (member_.is_leader() && member_.applied().index >= loaded_)
     for (const auto& [to, asked] : asking)
@@ -343,7 +342,7 @@ void meta_replica::exchange_catalog() {
 
 /// The follower asks again for a note that the port drops.
 void meta_replica::send_catalog(raft::node_id to, const head_request& asked) {
-  const level_number level = catalog_.domain().level;
+  const level_number level = context_.port.level();
   if (auto piece = pieces_.next(to, asked, context_.now())) {
     member_.send_note(to, encode_note(std::move(*piece), level));
     return;
@@ -354,12 +353,11 @@ void meta_replica::send_catalog(raft::node_id to, const head_request& asked) {
     encoding_for_.erase(to);
     if (!bytes) return log::error("JetStream cannot send its catalog: {}", bytes.error().context);
     if (!member_.is_leader() || member_.term() != term) return;
-    std::string note = std::move(*bytes);
-    if (level >= pieced_transfers.since)
-      note = encode_note(pieces_.begin(to, transfer, std::move(note), context_.now()), level);
-    member_.send_note(to, note);
+    member_.send_note(
+        to, encode_note(pieces_.begin(to, transfer, std::move(*bytes), context_.now()), level));
   };
-  context_.order<result<std::string>>(encode_catalog{snapshot(), level}, alive_, then);
+  context_.order<result<std::string>>(encode_catalog{snapshot(), catalog_.domain().level}, alive_,
+                                      then);
 }
 
 void meta_replica::ask_for_catalog() {
@@ -368,10 +366,9 @@ void meta_replica::ask_for_catalog() {
     return;
   ask_at_ = context_.now()
             + std::clamp<nanos>(copy_.timeout, ask_for_catalog_after, piece_sender::timeout / 3);
-  // This node may learn the level only from that catalog; the sender of a piece speaks it.
   member_.send_note(
       member_.leader(),
-      copy_.pieces.has_begun() ? encode_note(copy_.pieces.request(0), pieced_transfers.since) : "");
+      copy_.pieces.has_begun() ? encode_note(copy_.pieces.request(0), context_.port.level()) : "");
 }
 
 void meta_replica::on_piece(const note_piece& piece) {

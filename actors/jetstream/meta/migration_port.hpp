@@ -19,7 +19,7 @@ struct cluster_member {
   raft::node_id id{};
   std::string name;
   bool is_up = false;
-  level_number level = first_level; // the highest of the protocol that it speaks
+  level_number level = floor_level; // the highest of the protocol that it speaks
 };
 
 /// The API of the streams that nats-server still has. Part of the meta actor.

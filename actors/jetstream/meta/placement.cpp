@@ -70,8 +70,7 @@ bool is_node_full(const meta_catalog& catalog, const placement_request& request,
   const auto at = std::ranges::find(request.heard, node, &heard_node::id);
   if (at == request.heard.end()) return false;
   const bool is_memory = request.config.storage == storage_type::memory;
-  // A node of 0.2.0 that is starting has not told its limits yet: both are 0 in its beats.
-  if ((is_memory ? at->memory_room : at->disk_room) == 0) return at->memory_room != at->disk_room;
+  if ((is_memory ? at->memory_room : at->disk_room) == 0) return true;
   // A client may create a stream as soon as it has deleted the one that filled the node.
   return (is_memory ? at->is_memory_full : at->is_disk_full)
          && std::ranges::none_of(catalog.tombstones(), [node](const auto& one) {

@@ -22,7 +22,7 @@ struct heard_node {
   std::vector<std::string> tags;
   bool is_up = false;
   std::int64_t memory_room = -1, disk_room = -1; // its limits; -1: none
-  level_number level = first_level;              // the highest of the protocol that it speaks
+  level_number level = floor_level;              // the highest of the protocol that it speaks
   bool is_observer = false;                      // beyond a leaf connection: it does not vote
   std::string release{};
   level_number domain_level = first_level; // at which it writes
@@ -39,7 +39,7 @@ struct domain_view {
   std::int64_t max_ha_assets = 0; // of each node; 0: any number
   /// The bytes of the stream with that id, as last reported.
   std::function<std::uint64_t(std::uint64_t)> size_of = [](std::uint64_t) { return 0U; };
-  level_number level = first_level; // of this node's store
+  level_number level = floor_level; // of this node's store
   std::size_t request_size_factor = 1;
   /// Returns what an account lacks on this node to use cold storage. May be empty.
   std::function<std::string_view(const std::string& account)> cold_obstacle{};

@@ -224,12 +224,8 @@ void reconciler::tell_leader() {
         && number == offer_number_)
       offer_.reset();
   };
-  std::optional<offer_call> offer = offer_;
-  // A lower level cannot tell the leader of cold messages, so such a stream waits here.
-  if (offer && context_.port.level() < cold_storage.since)
-    std::erase_if(offer->streams, [](const auto& one) { return one.stream.moves.has_cold; });
-  if (offer && offer->held.empty()) calls_.call(leader, std::move(*offer), deadline, on_offered);
-  else if (offer) calls_.call(leader, partial_offer{std::move(*offer)}, deadline, ignore);
+  if (offer_ && offer_->held.empty()) calls_.call(leader, *offer_, deadline, on_offered);
+  else if (offer_) calls_.call(leader, partial_offer{*offer_}, deadline, ignore);
   if (removed_.empty()) return;
   // The list becomes an entry of the log, whose reader bounds it.
   const auto last = std::next(removed_.begin(), std::min(std::ssize(removed_), most_told_removals));

@@ -28,7 +28,7 @@ std::shared_ptr<restore_ticket> restore_tickets::open(std::uint64_t id) {
 void restore_tickets::survey() {
   report_ended([](const call_reply&) {});
   const raft::node_id leader = router_.meta_leader();
-  if (leader == raft::node_id{} || context_.port.level() < reserved_restores.since) return;
+  if (leader == raft::node_id{}) return;
   const meta_catalog& catalog = router_.catalog();
   for (auto& [id, one] : open_) {
     if (!one.granted || context_.now() < one.renew_at) continue;

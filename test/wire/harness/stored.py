@@ -1,5 +1,6 @@
 """What the tests of stored directories share: `troupe store`, and a server's streams as plain values."""
 
+import hashlib
 import json
 import pathlib
 import subprocess
@@ -59,3 +60,8 @@ def add_consumer(a: Asker, stream: str, name: str, **config: Any) -> None:
     answer = a.api(f"CONSUMER.DURABLE.CREATE.{stream}.{name}", {"stream_name": stream, "config": {
         "durable_name": name, "ack_policy": "explicit", "ack_wait": 3600 * 10**9, **config}})
     assert "error" not in answer, answer
+
+
+def files_of(folder: str) -> dict[str, bytes | None]:
+    """A digest of each file below the folder, by its path. A folder has None."""
+    return {str(path): hashlib.sha256(path.read_bytes()).digest() if path.is_file() else None for path in pathlib.Path(folder).rglob("*")}
