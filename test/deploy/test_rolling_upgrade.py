@@ -140,15 +140,15 @@ class PendingUpgrade(UpgradeCase):
         nodes = self.write("nodes.toml", f'[node.a]\nurl = "{node.address}"\nmonitor = "http://127.0.0.1:{monitor.server_port}"\nrestart = "true"')
 
         def notice(**fields: object) -> list[str]:
-            monitor.status = {"jetstream": {"releases": {"level": 1, "members": [{"name": "a"}, {"name": "b"}], **fields}}}
+            monitor.status = {"jetstream": {"releases": {"level": 3, "members": [{"name": "a"}, {"name": "b"}], **fields}}}
             return [line.strip() for line in self.run_tool("rolling-upgrade", nodes).stderr.partition("an upgrade is pending:")[2].splitlines()]
 
-        head, command = "the cluster of a, b is at protocol level 1", "to finish it, run `troupe cluster upgrade PID` on one of these servers"
+        head, command = "the cluster of a, b is at protocol level 3", "to finish it, run `troupe cluster upgrade PID` on one of these servers"
         self.assertEqual(notice(), [])
-        self.assertEqual(notice(upgrade={"level": 2, "enables": ["this", "that"]}),
-                         [head, "level 2 enables: this; that", command, "after that no node can go back to a release without level 2"])
-        self.assertEqual(notice(upgrade={"level": 1, "enables": [], "obstacle": '"b\x1b" runs 0.1.0'}),
-                         [head, r'it cannot be finished while "b\x1b" runs 0.1.0', command])
+        self.assertEqual(notice(upgrade={"level": 4, "enables": ["this", "that"]}),
+                         [head, "level 4 enables: this; that", command, "after that no node can go back to a release without level 4"])
+        self.assertEqual(notice(upgrade={"level": 3, "enables": [], "obstacle": '"b\x1b" runs 0.3.0'}),
+                         [head, r'it cannot be finished while "b\x1b" runs 0.3.0', command])
 
 
 class SecondJetStream(ToolCase):

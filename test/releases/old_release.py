@@ -1,4 +1,4 @@
-"""Builds the release that OLD_RELEASE names from the git history, once for all clones. As a program it prints the binary's path."""
+"""Builds the previous release from the git history, once for all clones. As a program it prints the binary's path."""
 
 import os
 import pathlib
@@ -12,9 +12,7 @@ sys.path.insert(0, str(TREE / "test" / "wire"))
 
 from harness import toolbox  # noqa: E402
 
-RELEASES = {"0.1.0": ("221aea66", 1), "0.2.0": ("2f805e08", 2)}  # commit and protocol level, oldest first
-RELEASE = os.environ.get("OLD_RELEASE", "0.1.0")
-COMMIT, LEVEL = RELEASES[RELEASE]
+RELEASE, COMMIT, LEVEL = "0.3.0", "aa285a15", 3
 SKIPPED = 77
 
 
@@ -25,9 +23,7 @@ def build(folder: str) -> None:
         sys.exit(SKIPPED)
     with tempfile.TemporaryDirectory(dir=folder) as source:
         subprocess.run(["tar", "-x", "-C", source], input=subprocess.check_output([*git, "archive", COMMIT]), check=True)
-        debians_tools = {**os.environ, "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}  # as it was released
-        debians_tools.pop("CXX", None)
-        subprocess.run([f"{source}/deploy/run", "--version"], env=debians_tools, stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
+        subprocess.run([f"{source}/deploy/run", "--version"], stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
         shutil.move(f"{source}/build/release/troupe", folder)
 
 

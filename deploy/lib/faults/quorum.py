@@ -45,10 +45,6 @@ class Objection:
     loses_memory: bool = False  # the server may have the only whole copy of a memory stream
 
 
-def has_stop_page(monitor: str | None) -> bool:
-    return pages.answer(monitor, "stopz", PAGE_SECONDS)[0] in (200, 503)
-
-
 def ask_server(monitor: str | None, accepted: list[str]) -> list[Objection] | None:
     """Returns the server's own objections to its stop, or None if it has no /stopz or does not answer."""
     status, page = pages.answer(monitor, "stopz?accept=" + ",".join(accepted), PAGE_SECONDS)

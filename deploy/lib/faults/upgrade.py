@@ -23,7 +23,7 @@ CHECK_SECONDS = 30
 CATCH_UP_SECONDS = 600
 POLL_SECONDS = 0.25
 TRY_SECONDS = 10
-UNFIT_SECONDS = 7  # a node whose disk hangs counts as down after 5 s
+FLOOR_LEVEL = 3  # floor_level in protocol/release.hpp
 LAME_DUCK_SECONDS = 60  # twice what the configuration of deploy/cluster has
 
 
@@ -137,6 +137,19 @@ class OwnUpgrade:
         return f"install the version from before on {', '.join(done)}, one after the other, the last one first"
 
 
+def releases_of(monitor: str | None) -> Any:
+    """The level and the members of the node's JetStream cluster; empty if it shows none."""
+    return (pages.fetch(monitor, "statusz") or {}).get("jetstream", {}).get("releases", {})
+
+
+def refuse_low_level(monitors: dict[str, str | None]) -> None:
+    """Before any node is touched. The first new node would serve no JetStream."""
+    for name, monitor in monitors.items():
+        if (level := releases_of(monitor).get("level", FLOOR_LEVEL)) < FLOOR_LEVEL:
+            raise Problem(f"nothing was changed, because the JetStream cluster of {name} has protocol level {level}, and this release needs "
+                          f"level {FLOOR_LEVEL}. Run release 0.3.0 on all its servers, and then `troupe cluster upgrade`")
+
+
 def refuse_second_jetstream(nodes: Upgradable, repair: bool) -> None:
     """Before any node is touched. `repair` accepts a second JetStream that is there already."""
     found = survey(nodes.addresses, nodes.monitors)
@@ -219,16 +232,6 @@ def objections(nodes: Upgradable, name: str, gates: Gates) -> list[str]:
     return [one.reason for one in found if one.loses_memory or not gates.allow_downtime]
 
 
-def lasting_objections(nodes: Upgradable, name: str, gates: Gates) -> list[str]:
-    """Asks twice unless all nodes have /stopz. The others do not report their disks, so a leader whose disk hangs looks well at first."""
-    found = objections(nodes, name, gates)
-    its = None if found or gates.allow_downtime else jetstream_of(nodes.addresses[name], nodes.monitors[name])
-    if its is None or not its.clustered or all(map(quorum.has_stop_page, nodes.monitors.values())):
-        return found
-    time.sleep(UNFIT_SECONDS)
-    return objections(nodes, name, gates)
-
-
 def unhealthy(nodes: Upgradable, name: str) -> list[str]:
     """For a node with JetStream, no answer is a bad answer."""
     status, page = pages.answer(nodes.monitors[name], "healthz", TRY_SECONDS)
@@ -240,7 +243,7 @@ def upgrade(nodes: Upgradable, subject: str, known: list[str], gates: Gates, eve
     done: list[str] = []
     accepted = known + second_jetstreams(nodes)
     for name in nodes.waiting():
-        if wrong := patiently(partial(lasting_objections, nodes, name, gates), gates.wait, note):
+        if wrong := patiently(partial(objections, nodes, name, gates), gates.wait, note):
             raise Problem(f"stopped before {name}, because without it {'; '.join(wrong[:3])}. Bring those servers back, or pass "
                           "--allow-downtime, and --allow-memory-loss for memory streams"
                           + (f"\nto go back: {nodes.way_back(done)}" if done else ""))
@@ -272,7 +275,7 @@ def pending_upgrades(monitors: dict[str, str | None]) -> list[str]:
     """One notice for each JetStream cluster whose /statusz shows a pending upgrade."""
     notices: dict[tuple[str, ...], str] = {}
     for monitor in monitors.values():
-        cluster = (pages.fetch(monitor, "statusz") or {}).get("jetstream", {}).get("releases", {})
+        cluster = releases_of(monitor)
         if pending := cluster.get("upgrade"):
             members = tuple(sorted(member["name"] for member in cluster["members"]))
             notices.setdefault(members, upgrade_notice(members, cluster["level"], pending))
