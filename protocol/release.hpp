@@ -2,7 +2,6 @@
 // docs/internals/releases.md has the rules for a new level. Any thread.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -33,66 +32,11 @@ struct level_feature {
 
 struct release_info {
   std::string_view version;
-  level_number level = first_level; // the highest
-  std::span<const level_feature> features{};
+  level_number level = first_level;          // the highest
+  std::span<const level_feature> features{}; // those above the floor
 };
 
-inline constexpr level_feature reserved_restores{
-    2, "restores, migrations and imports reserve their subjects and limits"};
-inline constexpr level_feature unique_terms{2, "two histories of a group never share a term"};
-inline constexpr level_feature interleaved_pieces{
-    2, "a large message of one stream does not delay the others"};
-inline constexpr level_feature resumed_pulls{2, "waiting pulls go on at the next leader"};
-inline constexpr level_feature pieced_transfers{
-    2, "the catalog and the consumers of a stream are copied in pieces"};
-inline constexpr level_feature shrinking_evacuation{
-    2, "a server is evacuated also where no other one can replace it"};
-inline constexpr level_feature held_publishes{2, "publishes wait for the next leader"};
-inline constexpr level_feature copied_ids{
-    2, "transfers and repairs bring the ids of removed messages"};
-inline constexpr level_feature kept_consumers{
-    2, "the catalog keeps the durable consumers of memory streams"};
-inline constexpr level_feature spreading_leaders{2, "leaders spread out again after restarts"};
-inline constexpr level_feature private_transfers{
-    2, "no client sees a backup or restore pass between servers"};
-inline constexpr level_feature migrated_jobs{2, "a migration keeps failed jobs"};
-inline constexpr level_feature addressed_redrive{
-    2, "a redriven job goes only to the consumers where it died"};
-inline constexpr level_feature mqtt_records{
-    2, "MQTT sessions keep denied messages, and more than 4,096 subscriptions"};
-bool is_pinned_stream(const stream_config& config); // in jetstream/pinned_options.cpp
-bool is_pinned_consumer(const consumer_config& config);
-inline constexpr level_feature pinned_options{2, "metadata troupe.pinned", is_pinned_stream,
-                                              is_pinned_consumer};
-bool is_lazy_stream(const stream_config& config); // in jetstream/asset_options.cpp; O(log keys)
-inline constexpr level_feature lazy_syncs{2, "metadata troupe.sync", is_lazy_stream};
-bool is_owned_consumer(const consumer_config& config); // in jetstream/own_consumers.cpp
-inline constexpr level_feature owned_consumers{2, "a consumer by a role's `read`", nullptr,
-                                               is_owned_consumer};
-bool is_confined_stream(const stream_config& config); // in jetstream/confinement.cpp
-bool is_confined_consumer(const consumer_config& config);
-inline constexpr level_feature confined_assets{
-    2, "a role's source, mirror, republish or deliver subject", is_confined_stream,
-    is_confined_consumer};
-inline constexpr level_feature held_imports{
-    3, "publishes through a stream import wait for the next leader"};
-inline constexpr level_feature stored_will_conditions{
-    3, "a new leader knows when an MQTT will became due"};
-bool has_kept_subjects(const stream_config& asked); // in jetstream/confinement.cpp
-inline constexpr level_feature kept_subjects{
-    3, "a role's update of a stream without `subscribe` for its subjects", has_kept_subjects};
-inline constexpr level_feature drafted_segments{3, "replicas write large messages only once"};
-bool is_tiered_stream(const stream_config& config); // in jetstream/cold_rules.cpp
-inline constexpr level_feature cold_storage{3, "metadata troupe.cold_after or troupe.local_bytes",
-                                            is_tiered_stream};
-inline constexpr std::array built_features{
-    reserved_restores, pieced_transfers,  shrinking_evacuation, unique_terms,
-    copied_ids,        kept_consumers,    spreading_leaders,    interleaved_pieces,
-    resumed_pulls,     pinned_options,    held_publishes,       private_transfers,
-    migrated_jobs,     addressed_redrive, lazy_syncs,           mqtt_records,
-    owned_consumers,   confined_assets,   held_imports,         stored_will_conditions,
-    kept_subjects,     drafted_segments,  cold_storage};
-inline constexpr release_info built_release{own_version, 3, built_features};
+inline constexpr release_info built_release{own_version, 3};
 
 /// `built_release`. A weak symbol: tests link a later release in its place.
 const release_info& own_release();

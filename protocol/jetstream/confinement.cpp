@@ -10,7 +10,6 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/dead_letter.hpp"
 #include "protocol/jetstream/scope_header.hpp"
-#include "protocol/release.hpp"
 
 namespace troupe {
 namespace {
@@ -39,10 +38,6 @@ bool is_confined(const asset_metadata& metadata) {
   const auto found = metadata.find(confined_key);
   return found != metadata.end() && found->second == "true";
 }
-
-bool is_confined_stream(const stream_config& config) { return is_confined(config.metadata); }
-
-bool is_confined_consumer(const consumer_config& config) { return is_confined(config.metadata); }
 
 bool confine_stream(stream_config& asked, std::string_view headers) {
   const auto scope = request_scope::of(headers);

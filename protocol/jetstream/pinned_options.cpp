@@ -3,7 +3,6 @@
 #include <string>
 
 #include "protocol/jetstream/asset_options.hpp"
-#include "protocol/release.hpp"
 
 namespace troupe {
 
@@ -11,10 +10,6 @@ bool has_pin(const asset_metadata& metadata) {
   const auto found = metadata.find(std::string(pinned_key));
   return found != metadata.end() && found->second == "true";
 }
-
-bool is_pinned_stream(const stream_config& config) { return has_pin(config.metadata); }
-
-bool is_pinned_consumer(const consumer_config& config) { return has_pin(config.metadata); }
 
 asset_metadata resolve_pinned(asset_metadata& asked, const asset_metadata* existing) {
   asset_metadata kept;

@@ -188,8 +188,6 @@ cold_claims::report claim_core::report(cold_claims::report last, const claim_dom
   out.now.may_write = verdict_.is_found() && has_right_key && !rules_.is_read_only;
   out.now.may_order = out.now.may_write && is_current;
   out.missing_claim = verdict_.standing == missing ? verdict_.reason : "";
-  if (domain.has_low_level && !domain.is_single)
-    out.missing_claim = "the cluster's protocol level is below 3: run `troupe cluster upgrade`";
   // A node that is cut off from its cluster cannot tell a foreign claim from a new one.
   const bool can_tell = is_current || !out.foreign_claim.empty();
   out.foreign_claim = verdict_.standing == shared && can_tell ? verdict_.reason : "";

@@ -88,10 +88,9 @@ using claim_state_ptr = std::shared_ptr<const claim_state>;
 /// Where the node stands in its cluster. The meta actor sends each change.
 struct claim_domain {
   bool is_single = false;  // the node's own file has the state
-  claim_state_ptr state{}; // of the catalog; null until that has been current, and has level 3
+  claim_state_ptr state{}; // of the catalog; null until that has been current
   bool is_current = false; // still
-  bool has_low_level = false;
-  std::uint64_t term = 0; // in which this node leads, or 0
+  std::uint64_t term = 0;  // in which this node leads, or 0
   bool operator==(const claim_domain&) const = default;
 };
 

@@ -17,6 +17,7 @@
 #include "actors/raft/log_writer.hpp"
 #include "actors/raft/store_lineage.hpp"
 #include "protocol/invariant.hpp"
+#include "protocol/jetstream/cold_rules.hpp"
 #include "storage/files/memory_file_system.hpp"
 
 namespace troupe::jetstream {

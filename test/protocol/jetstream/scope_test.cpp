@@ -1,7 +1,6 @@
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/ack_body.hpp"
 #include "protocol/jetstream/confinement.hpp"
-#include "protocol/jetstream/level_rules.hpp"
 #include "protocol/jetstream/own_consumers.hpp"
 #include "protocol/release.hpp"
 #include "test/catch.hpp"
@@ -82,7 +81,7 @@ TEST_CASE("scope: an owner stays only with the filters that it was given for") {
   own.inactive_threshold = std::chrono::hours(1);
   REQUIRE_FALSE(assign_owner(own, nullptr, request_scope::of(block), stream).has_value());
   CHECK((own.inactive_threshold == longest_own_inactivity));
-  CHECK(check_level(own, first_level).has_value());
+  CHECK(is_owned_consumer(own));
   const auto keeps_owner = [&](consumer_config asked, const consumer_config* old) {
     REQUIRE_FALSE(assign_owner(asked, old, std::nullopt, stream).has_value());
     return consumer_owner(asked) == first_owner;
@@ -128,7 +127,7 @@ TEST_CASE("scope: the request that chooses a deliver subject confines it") {
   old.deliver_subject = "out";
   consumer_config asked = old;
   confine_consumer(old, nullptr, true);
-  CHECK(check_level(old, first_level).has_value());
+  CHECK(is_confined(old.metadata));
   confine_consumer(asked, &old, false);
   CHECK(is_confined(asked.metadata));
   asked.deliver_subject = "other";
