@@ -48,6 +48,11 @@ public:
       return one.second->current.find(text) != std::string::npos;
     });
   }
+  /// Returns what a file holds, or nullptr if there is none. It counts as no call and never fails.
+  const std::string* bytes_of(const std::string& path) const {
+    const auto found = names_.find(path);
+    return found == names_.end() ? nullptr : &found->second->current;
+  }
   uint64_t calls() const { return calls_; }
   /// The sizes of all files whose paths begin so.
   uint64_t used(std::string_view prefix = {}) const {

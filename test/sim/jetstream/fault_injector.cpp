@@ -75,6 +75,7 @@ void fault_injector::end() {
   has_ended_ = true;
   // A round of the scrubbers, or the next attempt to store a configuration.
   if (!damaged_.empty() || !filled_.empty() || !erring_.empty()) world_.run_until(world_.time + 5s);
+  forget_repaired_damage();
 }
 
 void fault_injector::strike(size_t node) {
@@ -335,14 +336,24 @@ void fault_injector::damage_file(rare_path kind, size_t node, const std::string&
   if (!bytes) return;
   const uint64_t at = world_.below(bytes->find_last_not_of('\0') + 2);
   world_.trace(host_of_node(node), "damage to " + path + " at " + std::to_string(at));
-  damaged_files_.emplace(node, path);
+  damage& done = damages_.emplace_back(node, path, "", kind == rare_path::cut_stream);
   if (path.ends_with("/meta")) ++losses_[node];
-  if (kind != rare_path::cut_stream) {
+  if (done.is_cut) {
+    static_cast<void>(world_.below(4) == 0 ? files.remove(path)
+                                           : (*files.open(path))->truncate(at));
+    files.kill();
+  } else {
     files.flip(path, 8 * at + world_.below(8));
-    return;
   }
-  static_cast<void>(world_.below(4) == 0 ? files.remove(path) : (*files.open(path))->truncate(at));
-  files.kill();
+  if (const std::string* left = files.bytes_of(path)) done.bytes = left->substr(0, at + 1);
+}
+
+void fault_injector::forget_repaired_damage() {
+  if (damages_.empty() || is_any_restarting() || !check_health(world_, shape_).empty()) return;
+  std::erase_if(damages_, [this](const damage& one) {
+    const std::string* now = world_.hosts[one.node].disk.files().bytes_of(one.path);
+    return now == nullptr || (one.is_cut ? *now != one.bytes : !now->starts_with(one.bytes));
+  });
 }
 
 void fault_injector::fill_disk(size_t node, nanos duration) {
@@ -420,14 +431,19 @@ void fault_injector::exceed_limits(size_t node, nanos duration) {
   }
 }
 
+bool fault_injector::is_damaged(size_t node, std::string_view path) const {
+  return std::ranges::any_of(
+      damages_, [&](const damage& one) { return one.node == node && one.path == path; });
+}
+
 bool fault_injector::has_damaged_with_index(size_t node, std::string_view text) const {
-  return std::ranges::any_of(damaged_files_, [&](const auto& one) {
-    const auto& [at, path] = one;
+  return std::ranges::any_of(damages_, [&](const damage& one) {
+    const std::string& path = one.path;
     const size_t slash = path.rfind('/');
     const uint64_t number = storage::file_number(std::string_view{path}.substr(slash + 1), ".seg");
     const storage::stream_files stream{nullptr, path.substr(0, slash), nullptr};
-    return at == node && number > 0 && text.contains(path)
-           && damaged_files_.contains({node, stream.index_path(number)});
+    return one.node == node && number > 0 && text.contains(path)
+           && is_damaged(node, stream.index_path(number));
   });
 }
 
@@ -437,8 +453,7 @@ bool fault_injector::has_damaged_index_of(size_t node, std::string_view text) co
   const std::string_view path = text.substr(from, to - from + std::string_view{".seg"}.size());
   const size_t slash = path.rfind('/');
   const storage::stream_files stream{nullptr, std::string{path.substr(0, slash)}, nullptr};
-  return damaged_files_.contains(
-      {node, stream.index_path(storage::file_number(path.substr(slash + 1), ".seg"))});
+  return is_damaged(node, stream.index_path(storage::file_number(path.substr(slash + 1), ".seg")));
 }
 
 bool fault_injector::explains(size_t node, std::string_view text) const {
@@ -454,8 +469,8 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
   if (says("has lost messages, and so has its index") && has_damaged_with_index(node, text))
     return true;
   if (says(".list is damaged, and is fetched anew")
-      && std::ranges::any_of(damaged_files_, [&](const auto& one) {
-           return one.first == node && one.second.ends_with(".list") && says(one.second);
+      && std::ranges::any_of(damages_, [&](const damage& one) {
+           return one.node == node && one.path.ends_with(".list") && says(one.path);
          }))
     return true;
   // A segment without messages may go before its index has been read for the last time.
@@ -466,7 +481,7 @@ bool fault_injector::explains(size_t node, std::string_view text) const {
       && (says("input/output error") || says("no space") || says("disk is full")))
     return true;
   return (filled_.contains(node) && (says("no space") || says("disk is full")))
-         || (damaged_.contains(node)
+         || (std::ranges::contains(damages_, node, &damage::node)
              && (says("/quarantine/") || says("differs from its group")
                  || says("file of the catalog") || says("has lost writes that were not synced")));
 }

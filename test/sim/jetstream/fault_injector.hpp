@@ -39,6 +39,9 @@ public:
   bool is_any_restarting() const { return world_.time <= restarted_by_; }
   /// That line of its log follows from a fault of its disk or of an actor.
   bool explains(size_t node, std::string_view text) const;
+  /// If the cluster is healthy, forgets each damage that is no longer on its disk. That damage then
+  /// explains no further error.
+  void forget_repaired_damage();
   /// How often the node has lost its streams.
   size_t losses_of(size_t node) const { return losses_.at(node); }
 
@@ -47,6 +50,13 @@ public:
   std::function<void(size_t node)> on_stale_node = [](size_t) {};
 
 private:
+  /// The bytes that a fault has left in a file: up to a flipped bit, or all of a cut file.
+  struct damage {
+    size_t node = 0;
+    std::string path, bytes;
+    bool is_cut = false;
+  };
+
   void strike(size_t node);
   /// Only a minority of any group may have forgotten something and not yet have caught up.
   bool may_forget(size_t node);
@@ -59,6 +69,7 @@ private:
   void damage_log(size_t node, nanos duration);
   void damage_files(rare_path kind, size_t node, nanos duration);
   void damage_file(rare_path kind, size_t node, const std::string& path);
+  bool is_damaged(size_t node, std::string_view path) const;
   /// Returns whether the text names a segment that was damaged together with its index file.
   bool has_damaged_with_index(size_t node, std::string_view text) const;
   /// Returns whether the text names a segment whose index file was damaged.
@@ -90,7 +101,7 @@ private:
   std::vector<rare_path> kinds_;
   std::set<size_t> forgetful_, filled_, erring_;
   std::set<size_t> damaged_; // for good, since a node that seems healthy may not have noticed yet
-  std::set<std::pair<size_t, std::string>> damaged_files_; // node and path
+  std::vector<damage> damages_; // until their repair
   std::vector<size_t> losses_;
   std::set<size_t> restored_;                               // on an old copy
   std::map<std::pair<size_t, rare_path>, size_t> failures_; // of actors, by node and kind

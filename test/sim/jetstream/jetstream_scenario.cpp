@@ -171,6 +171,7 @@ void play_faults(cluster_simulation& world, workload& clients, member_operator& 
   const size_t most_faults = world.below(4) == 0 ? 4 : 2;
   for (size_t burst = 0; burst < bursts && world.fault.empty(); ++burst) {
     kept.check(world, clients, faults, shape);
+    faults.forget_repaired_damage();
     clients.burst();
     members.burst();
     releases.burst();
