@@ -29,7 +29,7 @@ void disk_pace::on_turn(raft::log_index committed, raft::log_index durable, nano
 }
 
 std::string_view reason_for(raft::reluctance own, bool is_cut_off, bool is_unfit_for_update) {
-  if (own == raft::reluctance::slow_disk && is_unfit_for_update)
+  if (is_unfit_for_update && (own == raft::reluctance::slow_disk || own == raft::reluctance::hole))
     return "it has to reopen its files for an update";
   if (own == raft::reluctance::slow_disk && is_cut_off) return "its leaf remote is down";
   if (own == raft::reluctance::slow_disk) return "its disk is slower than those of its peers";

@@ -93,6 +93,31 @@ public:
     return end();
   }
 
+  std::string run_with_step_down_while_followers_reopen() {
+    on_reopening_ = [this](size_t node) { ++world_.hosts[node].disk_hangs; };
+    publisher_.connection.start([this] { publisher_.update_stream(stream_.name, update_text()); });
+    await([this] { return reopenings_ == 2; }, "the followers' reopening");
+    on_reopening_ = [](size_t) {};
+    operate([this] {
+      operator_.connection.sleep(100ms); // for their next answers to the leader
+      operator_.connection.send("$JS.API.STREAM.INFO.log", "");
+      const auto info = operator_.connection.receive();
+      if (!info || !info->body.contains(R"("current":false)")
+          || info->body.contains(R"("current":true)"))
+        world_.fail("a follower without files is current: " + (info ? info->body : ""));
+      operator_.connection.send("$JS.API.STREAM.LEADER.STEPDOWN.log", "");
+      const auto answer = operator_.connection.receive();
+      return answer && answer->body.contains("no replacement peer");
+    });
+    for (simulated_host& host : world_.hosts)
+      host.disk_hangs = 0;
+    await([this] { return reopenings_ >= shape_.nodes && !publisher_.connection.is_busy(); },
+          "the leader's reopening");
+    settle();
+    operate([this] { return is_updated(); });
+    return end();
+  }
+
   /// The publishes are more than the stream takes from its backlog in one turn.
   std::string run_with_request_behind_publishes() {
     on_reopening_ = [this](size_t node) { delay_next_job(node); };
@@ -252,6 +277,13 @@ TEST_CASE("simulated JetStream: a leader ends paging itself if no follower gets 
           "[jetstream][paging]") {
   actor_fixture actors;
   CHECK(end_of_paging_run(actors.sys, 1, 3, false).run_with_followers_that_cannot_reopen() == "");
+}
+
+TEST_CASE("simulated JetStream: a follower that reopens its files is not current, and gets no lead",
+          "[jetstream][paging]") {
+  actor_fixture actors;
+  CHECK(end_of_paging_run(actors.sys, 1, 3, false).run_with_step_down_while_followers_reopen()
+        == "");
 }
 
 TEST_CASE("simulated JetStream: no request overtakes the publishes that the end of paging delays",

@@ -139,10 +139,9 @@ class ReplicaCase(StreamCase):
     def lead(self, node: Node, stream: str = "S") -> Caller:
         """Makes it the leader, so that answers come from its replica."""
         given_up = f" > {stream}' keeps its leader"  # its successor stalled for 1 s; the line asks to repeat the step-down
-        given_back = "since it has to reopen its files for an update"  # a reopened replica shows as current too early
 
         def setbacks(leader: Node) -> int:
-            return leader.server.log().count(given_up) + node.server.log().count(given_back)
+            return leader.server.log().count(given_up)
 
         def has_lead() -> bool:
             self.await_current(stream)
