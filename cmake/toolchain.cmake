@@ -7,10 +7,12 @@ endif()
 
 # Sets `result` to the real path of one of GCC's own files. clang builds with those of the g++ in PATH.
 function(troupe_gcc_file name result)
-  set(gcc g++)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     separate_arguments(arguments UNIX_COMMAND "${CMAKE_CXX_COMPILER_ARG1}")
     set(gcc ${CMAKE_CXX_COMPILER} ${arguments})
+  else()
+    find_program(TROUPE_GCC g++ REQUIRED) # cached, since ninja may run CMake again with another PATH
+    set(gcc ${TROUPE_GCC})
   endif()
   execute_process(COMMAND ${gcc} -print-file-name=${name} OUTPUT_VARIABLE found OUTPUT_STRIP_TRAILING_WHITESPACE
                   COMMAND_ERROR_IS_FATAL ANY)
