@@ -1,7 +1,8 @@
 """Linters and type checkers over the files that were added since the first release; older ones stay as they are.
 
-clang-format and clang-tidy are those of clang 22: other versions judge otherwise, and are skipped. ruff and mypy are
-installed as lint_requirements.txt has them. `test_lint.py --mend` lets clang-format write the files.
+clang-format and clang-tidy are those of clang 22, since other versions judge otherwise. ruff and mypy are installed as
+lint_requirements.txt has them. A linter that cannot run is skipped, except in CI. `test_lint.py --mend` lets clang-format
+write the files.
 """
 
 import concurrent.futures
@@ -13,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from typing import NoReturn
 
 import tree
 from rules import Rules
@@ -36,11 +38,18 @@ def run(*command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=tree.ROOT, capture_output=True, text=True)
 
 
+def cannot_run(reason: str) -> NoReturn:
+    if os.environ.get("CI"):
+        raise AssertionError(f"CI has to run all linters, but {reason}")
+    print(f"skipped: {reason}", flush=True)
+    raise unittest.SkipTest(reason)
+
+
 def added() -> list[str]:
     """The files that git has and the first release had not."""
     done = run("git", "diff", "--name-only", "--diff-filter=A", FIRST_RELEASE)
     if done.returncode:
-        raise unittest.SkipTest(f"git does not tell what came after {FIRST_RELEASE}: {done.stderr.strip()}")
+        cannot_run(f"git does not know the commit {FIRST_RELEASE}; a shallow clone needs `git fetch --unshallow`: {done.stderr.strip()}")
     return [f for f in done.stdout.splitlines() if (tree.ROOT / f).is_file()]
 
 
@@ -48,12 +57,16 @@ def cpp() -> list[str]:
     return [f for f in added() if tree.suffix(f) in (".cpp", ".hpp")]
 
 
-def python() -> list[str]:
-    def is_python(path: str) -> bool:
+def scripts(suffixes: tuple[str, ...], interpreter: bytes) -> list[str]:
+    def is_script(path: str) -> bool:
         with open(tree.ROOT / path, "rb") as f:
-            return tree.suffix(path) == ".py" or re.match(rb"#!.*python", f.readline(100)) is not None
+            return tree.suffix(path) in suffixes or re.match(rb"#!.*" + interpreter, f.readline(100)) is not None
 
-    return [f for f in added() if is_python(f)]
+    return [f for f in added() if is_script(f)]
+
+
+def python() -> list[str]:
+    return scripts((".py",), b"python")
 
 
 def unit_of(path: str) -> str:
@@ -68,8 +81,7 @@ def clang(tool: str) -> str:
     """The tool of the version whose judgement counts."""
     found = shutil.which(f"{tool}-{CLANG}") or shutil.which(tool)
     if not found or f"version {CLANG}." not in run(found, "--version").stdout:
-        print(f"skipped: no {tool} {CLANG}", flush=True)
-        raise unittest.SkipTest(f"no {tool} {CLANG}")
+        cannot_run(f"there is no {tool} {CLANG}")
     return found
 
 
@@ -77,10 +89,11 @@ def packaged(tool: str) -> str:
     try:
         return os.path.join(toolbox.python_packages("lint", str(REQUIREMENTS)), "bin", tool)
     except subprocess.CalledProcessError as e:
-        if os.environ.get("CI"):
-            raise
-        print(f"skipped: {tool} could not be installed: {e}", flush=True)
-        raise unittest.SkipTest(f"no {tool}") from e
+        cannot_run(f"{tool} could not be installed: {e}")
+
+
+def installed(tool: str) -> str:
+    return shutil.which(tool) or cannot_run(f"there is no {tool}")
 
 
 class Lint(Rules):
@@ -128,6 +141,18 @@ class Lint(Rules):
             shipped = 'per-file-target-version={"deploy/{cluster,faults,rolling-upgrade,lib/**}"="py311"}'
             self.judge(packaged("ruff"), "check", "--isolated", "--no-cache", "--target-version=py315", "--config", shipped,
                        "--select=E,F,W,B,ANN", "--ignore=E501,ANN401", "--per-file-ignores=test/**:ANN", *python())
+
+    def test_shellcheck(self) -> None:
+        self.judge(installed("shellcheck"), "--external-sources", "--source-path=SCRIPTDIR", *scripts((".sh", ".bash"), rb"sh\b"))
+
+    def test_go_vet(self) -> None:
+        for folder in sorted({(tree.ROOT / f).parent for f in added() if tree.suffix(f) == ".go"}):
+            # A program outside of every module gets the libraries that nats-server uses.
+            has_module = any((one / "go.mod").exists() for one in (folder, *folder.parents))
+            with self.subTest(folder):
+                done = subprocess.run([installed("go"), "vet", "-mod=readonly", *folder.glob("*.go")], capture_output=True, text=True,
+                                      cwd=folder if has_module else tree.ROOT / "test/clients/gotypes", env=toolbox.go_environment())
+                self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_mypy(self) -> None:
         cache = self.enterContext(tempfile.TemporaryDirectory())  # most of a run's time is the standard library
