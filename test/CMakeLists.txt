@@ -1,10 +1,8 @@
 # One executable per folder of unit tests, one ctest entry per TEST_CASE; then the tests that
 # drive a running node, the repository's rules and the fuzz corpora.
 #
-# Labels: unit, wire, clients, deploy, releases, soak, tidy, corpus, fuzz. `ctest -L unit` runs one kind.
-# `deploy/test --ci` and `--sanitizers` leave out the fuzzers and the label `thorough`, plain `deploy/test` also `broad`.
-# A sanitizer build of the server has the units and the wire tests; the address sanitizer's has the corpora and the
-# fuzzers too, the thread sanitizer's only what runs threads.
+# A test has a label for its kind: unit, wire, service, clients, deploy, releases, soak, tidy, corpus or fuzzer.
+# It also has one for each mode of deploy/test that runs it on this build; see selection.cmake.
 include(selection.cmake)
 add_compile_options(${TROUPE_LESS_MEMORY})
 
@@ -18,10 +16,6 @@ set(TROUPE_TEST_ENVIRONMENT
 if(TROUPE_SANITIZE)
   string(REGEX REPLACE ",.*" "/" TROUPE_TEST_PREFIX "${TROUPE_SANITIZE},")
 endif()
-
-# COSTs: the higher begins earlier. The run has to end with many short tests, or processors would idle.
-set(TROUPE_LONG_TEST 60)
-set(TROUPE_WAITING_TEST 10)
 
 # Takes the tests of cores out of the list, unless they start a thread themselves: a core has none.
 function(troupe_leave_out_cores list)
@@ -64,26 +58,25 @@ function(troupe_unit_tests folder)
   if(folder STREQUAL sim)
     set(timeout 900) # hundreds of seeds in one test, beside five other tests
   endif()
-  set(discovery TEST_PREFIX "${TROUPE_TEST_PREFIX}" EXTRA_ARGS ${TROUPE_CATCH_ARGS}
-      PROPERTIES LABELS unit TIMEOUT ${timeout})
-  if(folder MATCHES "sim|scarcity")
-    list(APPEND discovery COST ${TROUPE_WAITING_TEST})
+  set(modes ${TROUPE_UNIT_MODES})
+  if(folder STREQUAL sim)
+    set(modes ${TROUPE_SIMULATION_MODES})
   endif()
+  troupe_build_for("${modes}" ${name})
+  list(TRANSFORM modes PREPEND "LABELS;") # ctest adds these up, and Catch2's script cannot pass on a list
+  set(discovery TEST_PREFIX "${TROUPE_TEST_PREFIX}" EXTRA_ARGS ${TROUPE_CATCH_ARGS}
+      PROPERTIES LABELS unit ${modes} TIMEOUT ${timeout})
   set(usual "~[live],~[drivers]")
   if(folder MATCHES "sim|actors")
     set(usual "~[live]~[thorough],~[drivers]~[thorough]")
-    # Long searches and counts of steps: in CI the release build runs them.
-    set(label broad)
-    if(TROUPE_SANITIZE)
-      set(label thorough)
-    endif()
-    catch_discover_tests(${name} TEST_SPEC "[thorough]" ${discovery} LABELS ${label}
+    # Long searches and counts of steps, which an emulated processor has no time for.
+    catch_discover_tests(${name} TEST_SPEC "[thorough]" ${discovery} LABELS thorough
                          ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   endif()
   catch_discover_tests(${name} TEST_SPEC "${usual}" ${discovery} ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   if(folder STREQUAL actors)
     # These have to saturate a core, which takes long beside others.
-    catch_discover_tests(${name} TEST_SPEC "[live][drivers]" ${discovery} RUN_SERIAL ON LABELS broad
+    catch_discover_tests(${name} TEST_SPEC "[live][drivers]" ${discovery} RUN_SERIAL ON LABELS thorough
                          ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   endif()
 endfunction()
@@ -105,10 +98,6 @@ if(NOT TROUPE_SANITIZE MATCHES "thread")
   troupe_unit_tests(storage LINKS troupe_storage)
   troupe_unit_tests(config LINKS troupe_config)
 endif()
-if(NOT TROUPE_SERVER)
-  add_subdirectory(fuzz)
-  return()
-endif()
 
 # Builds the Go programs before the tests that use them: once, and outside of their time limits.
 find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
@@ -116,7 +105,7 @@ add_test(NAME ${TROUPE_TEST_PREFIX}wire.go_server_build
          COMMAND ${Python3_EXECUTABLE} -B -c "from harness.peer import build_all; exit(0 if build_all() else 77)"
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/wire)
 set_tests_properties(${TROUPE_TEST_PREFIX}wire.go_server_build PROPERTIES
-                     LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77 COST 1001)
+                     LABELS "wire;${TROUPE_SERVER_MODES}" TIMEOUT 1200 SKIP_RETURN_CODE 77 COST 1001)
 
 function(troupe_after_go_server test source)
   file(STRINGS ${source} uses REGEX "go_server|go_program|nats_tool|harness.migration")
@@ -125,39 +114,24 @@ function(troupe_after_go_server test source)
   endif()
 endfunction()
 
-# The wire modules against a sanitized node: more patience, and the sanitizer's options for the node,
-# which inherits them. Modules that measure time or memory say nothing about a node that is many times slower and larger.
+# Runs a wire module on this build's sanitized server, which inherits the sanitizer's options and gets more time.
+function(troupe_sanitized_wire_test name module)
+  set(name ${TROUPE_TEST_PREFIX}${name})
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe>
+                                -m test_${module} ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS "wire;${TROUPE_SERVER_MODES}" TIMEOUT 1500 SKIP_RETURN_CODE 77
+                       ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
+  troupe_after_go_server(${name} ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_${module}.py)
+endfunction()
+
 function(troupe_sanitized_wire_tests)
-  file(GLOB modules CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_*.py)
-  list(FILTER modules EXCLUDE REGEX "/test_(slow|ping|idle|memory|leaf_crowd|migrate_kills)\\.py$")
-  # nsc and the live comparison have short timeouts. The examples of varz_files have fixed ports, so one build runs them.
-  list(FILTER modules EXCLUDE REGEX "/test_(nsc|nsc_manual|differential_live|varz_files)\\.py$")
-  if(TROUPE_SANITIZE MATCHES "thread")
-    # Many inputs to code that one thread runs; other modules have the threads around it.
-    list(FILTER modules EXCLUDE REGEX "/test_(parser|config_files|config_parts|tls_config|tls_map|differential)\\.py$")
-  endif()
   string(REGEX MATCH "^[a-z]+" sanitizer ${TROUPE_SANITIZE})
-  foreach(path IN LISTS modules)
-    get_filename_component(module ${path} NAME_WE)
-    string(REPLACE "test_" "wire." name ${module})
-    set(labels wire)
-    if(NOT name IN_LIST TROUPE_SANITIZED_${sanitizer})
-      list(APPEND labels thorough)
-    endif()
-    set(name ${TROUPE_TEST_PREFIX}${name})
-    add_test(NAME ${name}
-             COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe> -m ${module})
-    set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1500 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
-                         ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
-    troupe_after_go_server(${name} ${path})
+  foreach(name IN LISTS TROUPE_SANITIZED_${sanitizer})
+    string(REPLACE "wire." "" module ${name})
+    troupe_sanitized_wire_test(${name} ${module})
   endforeach()
   foreach(module IN LISTS TROUPE_REACTORS16_${sanitizer})
-    set(name ${TROUPE_TEST_PREFIX}wire.reactors16.${module})
-    add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/wire/run --server $<TARGET_FILE:troupe>
-                                  -m test_${module} --reactors 16)
-    set_tests_properties(${name} PROPERTIES LABELS wire TIMEOUT 1200 SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
-                         ENVIRONMENT "WIRE_DEADLINE=60;WIRE_SANITIZED=1;${TROUPE_TEST_ENVIRONMENT}")
-    troupe_after_go_server(${name} ${CMAKE_CURRENT_SOURCE_DIR}/wire/test_${module}.py)
+    troupe_sanitized_wire_test(wire.reactors16.${module} ${module} --reactors 16)
   endforeach()
 endfunction()
 
@@ -184,6 +158,16 @@ add_executable(s3_contract s3_contract.cpp)
 target_compile_options(s3_contract PRIVATE ${TROUPE_TEST_OPTIONS})
 target_link_libraries(s3_contract PRIVATE troupe_actors troupe_test_main)
 
+troupe_build_for("${TROUPE_SERVER_MODES}" troupe troupe_next disk_faults wrong_clock no_addresses)
+if(NOT TROUPE_SANITIZE)
+  troupe_build_for("ci;outside" s3_contract)
+endif()
+if(TROUPE_BENCH)
+  troupe_build_for("ci;scenes" troupe-load)
+  get_directory_property(bench_programs DIRECTORY ${PROJECT_SOURCE_DIR}/bench BUILDSYSTEM_TARGETS)
+  troupe_build_for(seeds ${bench_programs})
+endif()
+
 troupe_unit_tests(actors BY_PREFIX PRELUDE LINKS troupe_actors)
 troupe_unit_tests(http PRELUDE LINKS troupe_http)
 if(TROUPE_SANITIZE MATCHES "thread")
@@ -207,9 +191,8 @@ if(TROUPE_SANITIZE)
   troupe_sanitized_wire_tests()
 else()
   foreach(suite wire service clients deploy releases soak tidy)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${suite}/CMakeLists.txt)
-      add_subdirectory(${suite})
-    endif()
+    add_subdirectory(${suite})
+    troupe_select_tests(${suite})
   endforeach()
   if(CMAKE_BUILD_TYPE STREQUAL Release)
     troupe_check_selection()

@@ -1,5 +1,33 @@
-# Which mode of deploy/test runs which of the tests that start servers. A test in no list gets the label `broad`:
-# CI runs it on the release build, and only --all under the sanitizers.
+# Which mode of deploy/test runs which test, on which build. A mode builds the target for_MODE, and runs the tests with the
+# label MODE. CI runs each test that no list here names.
+set(TROUPE_MODES quick ci threads fuzz seeds outside scenes)
+foreach(mode IN LISTS TROUPE_MODES)
+  add_custom_target(for_${mode})
+endforeach()
+
+# The modes that run this build's unit tests, simulation, corpora and server.
+if(TROUPE_FUZZ)
+  set(TROUPE_SIMULATION_MODES fuzz)
+  set(TROUPE_CORPUS_MODES fuzz)
+elseif(TROUPE_SANITIZE MATCHES "^address")
+  set(TROUPE_UNIT_MODES ci)
+  set(TROUPE_CORPUS_MODES ci)
+  set(TROUPE_SERVER_MODES ci)
+elseif(TROUPE_SANITIZE)
+  set(TROUPE_UNIT_MODES threads)
+  set(TROUPE_SERVER_MODES threads)
+else()
+  set(TROUPE_UNIT_MODES seeds) # under a sanitizer, their random searches make only a tenth of the rounds
+  set(TROUPE_SIMULATION_MODES ci seeds)
+  set(TROUPE_SERVER_MODES quick ci seeds outside scenes)
+endif()
+
+# troupe_build_for(MODES TARGET...) lets each of the modes build the targets.
+function(troupe_build_for modes)
+  foreach(mode IN LISTS modes)
+    add_dependencies(for_${mode} ${ARGN})
+  endforeach()
+endfunction()
 
 # troupe_list(LIST SUITE NAME...) appends SUITE.NAME to the list.
 function(troupe_list list suite)
@@ -23,29 +51,30 @@ troupe_list(TROUPE_QUICK service build log secrets unit)
 troupe_list(TROUPE_QUICK clients node python)
 troupe_list(TROUPE_QUICK deploy checkers expectations cluster schedule service)
 troupe_list(TROUPE_QUICK soak verdict)
+list(APPEND TROUPE_QUICK "tidy: sizes" "tidy: manual_size" "tidy: includes" "tidy: layout" "tidy: words" "tidy: parity")
 
-# Only --all: long searches, and further variants of features that CI covers.
-troupe_list(TROUPE_THOROUGH wire
-  account_trees import_cluster import_compares replicas_forming replicas_servers migrate storms leaf_mixed healthy_long
-  replicated.stream_rules replicated.stream_differential replicated.consumers_alike replicated.consumers_large
-  replicated.mirrors replicated.feature_flags replicated.reload_jetstream replicated.jetstream_accounts
-  replicated.jetstream_api replicated.consumers_push)
-troupe_list(TROUPE_THOROUGH wire replicas_volumes)
-troupe_list(TROUPE_THOROUGH wire import_crash migrate_kills)
-troupe_list(TROUPE_THOROUGH wire lanes_long mqtt_long)
-troupe_list(TROUPE_THOROUGH wire ml_dsa)
-troupe_list(TROUPE_THOROUGH wire cold_seaweed)
-troupe_list(TROUPE_THOROUGH wire admin_tools_build nsc nsc_manual varz_files differential_live)
-troupe_list(TROUPE_THOROUGH wire ocsp_links)
-troupe_list(TROUPE_THOROUGH wire tokens_keycloak tokens_kubernetes ui_login)
-troupe_list(TROUPE_THOROUGH service alerts package power_cuts scenes)
-troupe_list(TROUPE_THOROUGH clients tools scenes browser replicas backup_long cold_short cold_long)
-troupe_list(TROUPE_THOROUGH deploy disks faults helm jepsen jetstream operations sick super_cluster troubles)
-troupe_list(TROUPE_THOROUGH clients examples)
-troupe_list(TROUPE_THOROUGH deploy container)
-troupe_list(TROUPE_THOROUGH soak mixed_load connections_10k)
+# --long seeds: long searches, and further variants of features that CI covers.
+troupe_list(TROUPE_LONG_seeds wire
+  account_trees import_cluster import_compares replicas_forming replicas_servers leaf_mixed healthy_long lanes_long mqtt_long
+  ocsp_links varz_files)
 
-# --sanitizers, under the address sanitizer: hostile input, links, stores, replicas, stops.
+# --long outside: other people's programs, the packages, and the previous release.
+troupe_list(TROUPE_LONG_outside wire
+  ml_dsa cold_seaweed admin_tools_build nsc nsc_manual differential_live tokens_keycloak tokens_kubernetes ui_login migrate)
+troupe_list(TROUPE_LONG_outside service alerts package)
+troupe_list(TROUPE_LONG_outside clients tools browser examples)
+troupe_list(TROUPE_LONG_outside deploy helm container)
+list(APPEND TROUPE_LONG_outside "tidy: headers")
+
+# --long scenes: large data, long load, crashes and the fault scenarios.
+troupe_list(TROUPE_LONG_scenes wire replicas_volumes storms import_crash migrate_kills)
+troupe_list(TROUPE_LONG_scenes service power_cuts scenes)
+troupe_list(TROUPE_LONG_scenes clients scenes replicas backup_long cold_short cold_long)
+troupe_list(TROUPE_LONG_scenes deploy disks faults jepsen jetstream operations sick super_cluster troubles)
+troupe_list(TROUPE_LONG_scenes soak mixed_load connections_10k)
+
+# CI runs these on the server with the address sanitizer: hostile input, links, stores, replicas, stops.
+# --long seeds runs them on the release, since some of their cases need that.
 troupe_list(TROUPE_SANITIZED_address wire
   parser headers line_words monitor_requests proxy_protocol websocket
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
@@ -53,16 +82,18 @@ troupe_list(TROUPE_SANITIZED_address wire
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
   mqtt_store stop failures supervision lanes lanes_streams tokens own_consumers role_inboxes audit monitor_tickets drafts)
 
-# --sanitizers, under the thread sanitizer: links, replicas, backups, MQTT takeovers, lanes.
-troupe_list(TROUPE_SANITIZED_thread wire link_actors topologies replica_log backup mqtt_cluster_takeovers tokens_oidc
-  lanes lanes_streams)
+# --long threads runs these on the server with the thread sanitizer: all work that crosses reactors or lanes.
+troupe_list(TROUPE_SANITIZED_thread wire
+  causality many_reactors link_actors topologies cluster_queues gateway_routing leaf_routing
+  lifecycle stop supervision reload reload_links reload_tls tls callout tokens_oidc monitor logging
+  lanes lanes_streams lanes_cold jetstream consumers long_streams cold backup
+  replica_log replicas_failover replicas_repair mqtt_store mqtt_cluster_takeovers)
 
 # These run once more with 16 reactors, as wire.reactors16.NAME: the shards then share their interest, and start on demand.
-# The second list does so under the thread sanitizer, in --sanitizers and --all.
+# The second list does so under the thread sanitizer, in --long threads.
 set(TROUPE_REACTORS16 queue headers accounts jetstream consumers_push cluster_queues leaf_routing replicas mqtt_retained role_inboxes)
 set(TROUPE_REACTORS16_thread queue jetstream replica_log)
 troupe_list(TROUPE_QUICK wire many_reactors reactors16.queue reactors16.jetstream)
-troupe_list(TROUPE_SANITIZED_thread wire many_reactors)
 
 # These need a free core. A relay ends after 25 ms without a message; the clients of a storm give up after 1 s.
 troupe_list(TROUPE_SERIAL wire replicas_handover storms)
@@ -75,18 +106,35 @@ troupe_list(TROUPE_SERIAL wire nsc nsc_manual)
 # One call that is a second late fails `full_service_within`.
 troupe_list(TROUPE_SERIAL deploy random sick)
 
-# Labels the tests of the current folder, in a build without sanitizer.
-function(troupe_select_tests)
-  get_directory_property(tests TESTS)
+# Sets `result` to the modes that run a test on the build without a sanitizer.
+function(troupe_modes_of test result)
+  set(modes ci)
+  # CI has three of the variants with replicas or 16 reactors: those of plain deploy/test.
+  if(test IN_LIST TROUPE_SANITIZED_address OR (test MATCHES "^wire\\.(replicated|reactors16)\\." AND NOT test IN_LIST TROUPE_QUICK))
+    set(modes seeds)
+  elseif(test MATCHES "^releases\\.")
+    set(modes outside)
+  endif()
+  foreach(part seeds outside scenes)
+    if(test IN_LIST TROUPE_LONG_${part})
+      set(modes ${part})
+    endif()
+  endforeach()
+  if(test IN_LIST TROUPE_QUICK)
+    list(APPEND modes quick)
+  endif()
+  set(${result} ${modes} PARENT_SCOPE)
+endfunction()
+
+# Labels the tests of a folder, in a build without a sanitizer.
+function(troupe_select_tests folder)
+  get_directory_property(tests DIRECTORY ${folder} TESTS)
   set_property(GLOBAL APPEND PROPERTY TROUPE_SELECTED ${tests})
   foreach(test IN LISTS tests)
-    if(test IN_LIST TROUPE_THOROUGH)
-      set_property(TEST ${test} APPEND PROPERTY LABELS thorough)
-    elseif(NOT test IN_LIST TROUPE_QUICK)
-      set_property(TEST ${test} APPEND PROPERTY LABELS broad)
-    endif()
+    troupe_modes_of(${test} modes)
+    set_property(TEST ${test} DIRECTORY ${folder} APPEND PROPERTY LABELS ${modes})
     if(test IN_LIST TROUPE_SERIAL)
-      set_property(TEST ${test} PROPERTY RUN_SERIAL ON)
+      set_property(TEST ${test} DIRECTORY ${folder} PROPERTY RUN_SERIAL ON)
     endif()
   endforeach()
 endfunction()
@@ -94,7 +142,8 @@ endfunction()
 # A renamed module must not drop out of a mode unnoticed.
 function(troupe_check_selection)
   get_property(known GLOBAL PROPERTY TROUPE_SELECTED)
-  set(unknown ${TROUPE_QUICK} ${TROUPE_THOROUGH} ${TROUPE_SANITIZED_address} ${TROUPE_SANITIZED_thread} ${TROUPE_SERIAL})
+  set(unknown ${TROUPE_QUICK} ${TROUPE_LONG_seeds} ${TROUPE_LONG_outside} ${TROUPE_LONG_scenes}
+              ${TROUPE_SANITIZED_address} ${TROUPE_SANITIZED_thread} ${TROUPE_SERIAL})
   list(REMOVE_ITEM unknown ${known})
   if(unknown)
     message(FATAL_ERROR "test/selection.cmake names tests that do not exist: ${unknown}")

@@ -33,15 +33,6 @@ begin() {
 
 digest() { sha256sum "$@" | cut -d' ' -f1 | sha256sum | cut -d' ' -f1; }
 
-# Changes with any file of the checkout, committed or not.
-source_digest() {
-  {
-    git rev-parse 'HEAD^{tree}'
-    git diff --binary HEAD
-    git ls-files -z --others --exclude-standard | xargs -0r sha256sum
-  } | digest
-}
-
 # step NAME INPUTS COMMAND...: runs the command, unless it has succeeded before with the same text of INPUTS.
 step() {
   local name=$1 inputs=$2 started=$SECONDS status

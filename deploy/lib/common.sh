@@ -41,6 +41,9 @@ minutes() {
 }
 
 gcc_version=16 cmake_version=4.4
+# deploy/toolchain installs here, and only these scripts and their children look here.
+toolchain=${TROUPE_TOOLCHAIN:-/opt/troupe-toolchain}
+if [[ -d $toolchain/bin ]]; then export PATH=$toolchain/bin:$PATH; fi
 toolchain_source="conda-forge with deploy/toolchain (see docs/guides/install.md#build)"
 
 # require_version COMMAND LEAST NAME VERSION-FLAG SOURCE: ends the script unless the command prints at least that version.
@@ -60,6 +63,13 @@ check_toolchain() {
   require_version "$compiler" "$gcc_version" GCC -dumpversion "$toolchain_source"
   require_version cmake "$cmake_version" CMake --version "$toolchain_source"
 }
+
+# source_digest: prints git's id of the checkout's files as they are now, committed or not.
+source_digest() (
+  GIT_INDEX_FILE=$(mktemp) && export GIT_INDEX_FILE
+  trap 'rm -f "$GIT_INDEX_FILE"' EXIT
+  git read-tree HEAD && git add --all && git write-tree
+)
 
 # configure PRESET [ARG...]: runs CMake when the folder is new or was configured with other ARGs.
 configure() {

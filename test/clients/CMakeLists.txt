@@ -1,15 +1,10 @@
 # Real clients against the server: one ctest entry per client. By hand: test/clients/run --server PATH [node|python|go|cli|tools|browser].
 # A client whose toolchain is not there is skipped (exit code 77) and says so.
-find_package(Python3 3.15 COMPONENTS Interpreter)
-if(NOT Python3_Interpreter_FOUND)
-  message(WARNING "no Python 3.15: the client tests are left out")
-  return()
-endif()
 
 foreach(kind IN ITEMS node python go cli tools browser scenes replicas roles tokens examples)
   add_test(NAME clients.${kind}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> ${kind})
-  set_tests_properties(clients.${kind} PROPERTIES TIMEOUT 300 LABELS clients SKIP_RETURN_CODE 77 COST ${TROUPE_LONG_TEST})
+  set_tests_properties(clients.${kind} PROPERTIES TIMEOUT 300 LABELS clients SKIP_RETURN_CODE 77)
   if(NOT kind MATCHES "node|python|browser")
     troupe_after_go_server(clients.${kind} run)
   endif()
@@ -20,7 +15,7 @@ set_tests_properties(clients.cli clients.tools clients.scenes clients.replicas c
 foreach(form IN ITEMS short long)
   add_test(NAME clients.backup_${form}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> backup -k test_${form})
-  set_tests_properties(clients.backup_${form} PROPERTIES TIMEOUT 900 LABELS clients SKIP_RETURN_CODE 77 COST ${TROUPE_LONG_TEST})
+  set_tests_properties(clients.backup_${form} PROPERTIES TIMEOUT 900 LABELS clients SKIP_RETURN_CODE 77)
   troupe_after_go_server(clients.backup_${form} run)
   add_test(NAME clients.cold_${form}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> cold -k test_${form})
@@ -28,5 +23,3 @@ foreach(form IN ITEMS short long)
 endforeach()
 
 set_property(TEST clients.tools APPEND PROPERTY DEPENDS wire.admin_tools_build)
-
-troupe_select_tests()

@@ -1,10 +1,5 @@
 # The wire tests: one ctest entry per module, so that ctest -j runs them side by side (all ports are ephemeral).
 # Each file test_*.py is one; run by hand: test/wire/run --server PATH [-k FILTER].
-find_package(Python3 3.15 COMPONENTS Interpreter)
-if(NOT Python3_Interpreter_FOUND)
-  message(WARNING "no Python 3.15: the wire tests are left out")
-  return()
-endif()
 
 file(GLOB wire_modules CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(path IN LISTS wire_modules)
@@ -12,7 +7,7 @@ foreach(path IN LISTS wire_modules)
   string(REPLACE "test_" "" name ${module})
   add_test(NAME wire.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m ${module})
-  set_tests_properties(wire.${name} PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+  set_tests_properties(wire.${name} PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77)
   troupe_after_go_server(wire.${name} ${path})
 endforeach()
 
@@ -24,7 +19,7 @@ foreach(name IN LISTS replicated)
   add_test(NAME wire.replicated.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_${name} --replicated)
   set_tests_properties(wire.replicated.${name} PROPERTIES
-                       TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+                       TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77)
   troupe_after_go_server(wire.replicated.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()
 
@@ -32,11 +27,11 @@ foreach(name IN LISTS TROUPE_REACTORS16)
   add_test(NAME wire.reactors16.${name}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_${name} --reactors 16)
   set_tests_properties(wire.reactors16.${name} PROPERTIES
-                       TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+                       TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77)
   troupe_after_go_server(wire.reactors16.${name} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()
 
-# The Go programs that only --all needs, built outside of their tests' time limits.
+# The Go programs that only `--long outside` needs, built outside of their tests' time limits.
 add_test(NAME wire.admin_tools_build WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   COMMAND ${Python3_EXECUTABLE} -B -c "from harness import peer; exit(0 if peer.nsc_tool() and peer.nats_top() else 77)")
 set_tests_properties(wire.admin_tools_build PROPERTIES TIMEOUT 1200 LABELS wire SKIP_RETURN_CODE 77 COST 1000)
@@ -45,28 +40,27 @@ set_property(TEST wire.nsc wire.nsc_manual APPEND PROPERTY DEPENDS wire.go_serve
 # One migration, for the modes without wire.migrate.
 add_test(NAME wire.migrate_once
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_migrate -k both_sides_are_equal)
-set_tests_properties(wire.migrate_once PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+set_tests_properties(wire.migrate_once PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77)
 troupe_after_go_server(wire.migrate_once ${CMAKE_CURRENT_SOURCE_DIR}/test_migrate.py)
 
 # Crashes on both ways from nats-server, for the modes without wire.migrate_kills and wire.import_crash.
 add_test(NAME wire.move_crashes
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_migrate_kills -m test_import_crash
           -k copier_dies_at_subjects -k RecentCluster)
-set_tests_properties(wire.move_crashes PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST})
+set_tests_properties(wire.move_crashes PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77)
 troupe_after_go_server(wire.move_crashes ${CMAKE_CURRENT_SOURCE_DIR}/test_migrate_kills.py)
 set_tests_properties(wire.migrate_kills PROPERTIES TIMEOUT 1800) # most cases wait for a lease
 
 # Longer than any problem waits before it shows.
 add_test(NAME wire.healthy_long
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run --server $<TARGET_FILE:troupe> -m test_healthy)
-set_tests_properties(wire.healthy_long PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77 COST ${TROUPE_WAITING_TEST}
+set_tests_properties(wire.healthy_long PROPERTIES TIMEOUT 600 LABELS wire SKIP_RETURN_CODE 77
                      ENVIRONMENT TROUPE_HEALTHY_SECONDS=65)
 
 # These watch short timers, so each takes two of ctest's slots. They start first, or they would get them only at the end.
 set_tests_properties(wire.slow wire.ping wire.healthy PROPERTIES PROCESSORS 2 COST 2000)
 set_tests_properties(wire.ml_dsa PROPERTIES TIMEOUT 1800) # the first run builds its own nats-server
 set_tests_properties(wire.tokens_keycloak PROPERTIES TIMEOUT 1500) # Keycloak's start takes minutes of CPU
-set_tests_properties(wire.memory PROPERTIES COST ${TROUPE_LONG_TEST})
 
 add_test(NAME soak.connections_10k
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/soak_10k.py --server $<TARGET_FILE:troupe>)
@@ -77,5 +71,3 @@ if(NOT TROUPE_SANITIZE)
   add_library(delays MODULE delays/delays.cpp)
   set_target_properties(delays PROPERTIES PREFIX "")
 endif()
-
-troupe_select_tests()

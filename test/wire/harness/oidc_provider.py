@@ -28,7 +28,7 @@ def ask(url, form=None, document=None, bearer=None, context=None, method=None):
 
 
 def missing(why):
-    """The exception for a provider that cannot run here. `deploy/test --all` requires them all."""
+    """The exception for a provider that cannot run here. `deploy/test --long outside` requires them all."""
     if os.environ.get("TROUPE_REQUIRE_PROVIDERS") == "1":
         return AssertionError(f"{why}; TROUPE_REQUIRE_PROVIDERS=0 skips this test")
     return unittest.SkipTest(why)
