@@ -13,8 +13,6 @@ std::string_view remedy_for(jetstream_peer::relation is) {
   switch (is) {
   case nats_server:
     return "Troupe does not replicate with nats-server";
-  case old_release:
-    return "Upgrade that server: its release of Troupe cannot replicate";
   case unfit_here:
     return "To replicate, set server_name on this server and give it a system account";
   case unfit_there:

@@ -54,7 +54,6 @@ struct jetstream_peer {
   enum class relation : uint8_t {
     replicates, // with this one
     nats_server,
-    old_release,
     unfit_here, // this server's configuration rules out replication
     unfit_there,
     other_domain,

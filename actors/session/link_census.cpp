@@ -121,15 +121,14 @@ link_census take_census(const census_input& known) {
     const bool is_in_domain = other.jetstream && shares_domain(other, known);
     if (is_in_domain && other.can_replicate) out.raft_peers.push_back(other.name);
     else if (is_in_domain && other.runs == software::troupe)
-      out.old_troupe_peers.push_back(other.name);
+      out.unfit_peers.push_back(other.name);
     if (other.jetstream) count_jetstream(out, id, other, known);
   }
   // A nats-server without JetStream sends its clients' requests to those that have it.
   for (const auto& [id, other] : servers)
     if (out.hides_jetstream && other.runs == software::nats_server && !other.jetstream)
       out.borders[id] = api_border::hidden;
-  for (std::vector<std::string>* const list :
-       {&out.awaited, &out.raft_peers, &out.old_troupe_peers})
+  for (std::vector<std::string>* const list : {&out.awaited, &out.raft_peers, &out.unfit_peers})
     std::ranges::sort(*list);
   return out;
 }

@@ -53,7 +53,7 @@ struct link_census {
   /// Names of the servers in this domain that can replicate, whether or not this one can.
   std::vector<std::string> raft_peers;
   /// Names of the Troupe servers with JetStream in this domain that cannot replicate.
-  std::vector<std::string> old_troupe_peers;
+  std::vector<std::string> unfit_peers;
 
   std::vector<observe::jetstream_peer> jetstream_peers; // by id
   std::set<std::string> gateways;                       // the clusters that are connected

@@ -113,7 +113,7 @@ TEST_CASE("founding: the only JetStream stays single, unless it is empty and has
 TEST_CASE("founding: nodes stay single while a peer with JetStream cannot replicate") {
   forming_node f;
   f.hears(7);
-  f.links.old_troupe_peers = {"old"};
+  f.links.unfit_peers = {"old"};
   f.at(0s);
   const founding_step step = f.at(1h);
   CHECK(step.is_single);

@@ -70,7 +70,7 @@ TEST_CASE("census: borders follow the peers and a reload") {
   roster.set_routes(routes);
   CHECK(roster.census()->peers_up == 4);
   CHECK(roster.census()->raft_peers == census_names{"raft"});
-  CHECK(roster.census()->old_troupe_peers == census_names{"unnamed"});
+  CHECK(roster.census()->unfit_peers == census_names{"unnamed"});
   CHECK(changes == 0);
 
   roster.configure(replicating_options());

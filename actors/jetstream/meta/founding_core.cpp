@@ -125,7 +125,7 @@ founding_step founding_core::step(const founding_input& in, nanos now) {
 founding_step founding_core::form(const founding_input& in, founding_step out, nanos now) {
   const link_census& links = in.links;
   const bool is_alone = in.peers.empty() && links.raft_peers.empty();
-  out.is_single = !links.old_troupe_peers.empty()
+  out.is_single = !links.unfit_peers.empty()
                   || (is_alone && !links.must_extend
                       && (in.has_streams || !links.has_routes_to_dial || links.peers_up > 0));
   const bool stays_alone = is_alone && !in.is_hub_wanted && !out.stays_apart;
@@ -154,8 +154,8 @@ founding_step founding_core::form(const founding_input& in, founding_step out, n
 
 std::string founding_core::awaited_peers(const founding_input& in, nanos now) const {
   const link_census& links = in.links;
-  if (!links.old_troupe_peers.empty())
-    return "these servers to be able to replicate: " + comma_list(links.old_troupe_peers);
+  if (!links.unfit_peers.empty())
+    return "these servers to be able to replicate: " + comma_list(links.unfit_peers);
   if (!links.awaited.empty()) return "a connection to " + comma_list(links.awaited);
   std::vector<std::string> silent;
   for (const std::string& name : links.raft_peers)
