@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/auth/time_zones.hpp"
 #include "actors/main/banner.hpp"
 #include "actors/main/last_words.hpp"
 #include "actors/main/operator_commands.hpp"
@@ -234,6 +235,7 @@ int main(int argc, char** argv) {
   }
   tune_allocator();
   raise_descriptor_limit();
+  load_time_zones();
   block_signals();
   return run(cli);
 }

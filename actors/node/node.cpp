@@ -19,7 +19,7 @@
 #include "actors/auth/callout_core.hpp"
 #include "actors/auth/operator_core.hpp"
 #include "actors/auth/tagged_roles.hpp"
-#include "actors/auth/zone_files.hpp"
+#include "actors/auth/time_zones.hpp"
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/mqtt/mqtt_connection.hpp"
 #include "actors/node/early_stop.hpp"
@@ -207,7 +207,7 @@ std::shared_ptr<const authenticator> node::parts::usual_authenticator(
   }
   auto own = make_config_authenticator(options, policy.system_account);
   if (!options.authorization.callout) return own;
-  asking.zones = system_zones();
+  asking.zones = offset_in_zone;
   return make_callout_authenticator(std::move(own), options, policy.system_account,
                                     std::move(asking));
 }

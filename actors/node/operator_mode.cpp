@@ -7,8 +7,8 @@
 #include <system_error>
 
 #include "actors/auth/account_sources.hpp"
+#include "actors/auth/time_zones.hpp"
 #include "actors/auth/url_source.hpp"
-#include "actors/auth/zone_files.hpp"
 #include "actors/jetstream/manager/account_share.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/observe/snapshots.hpp"
@@ -108,7 +108,7 @@ result<operator_parts> make_operator_accounts(
     if (auto there = web->knock(); !there) return there.error();
   operator_environment env;
   env.now_s = observe::wall_seconds;
-  env.zones = system_zones();
+  env.zones = offset_in_zone;
   env.log_warning = [](const std::string& text) { log::warn("{}", text); };
   const std::string system = options.system_account;
   env.on_account = [context, system, on_rules = std::move(on_rules)](

@@ -155,23 +155,15 @@ TEST_CASE("stream intake: a schedule samples its source until it is stopped", "[
   CHECK(f.messages("t") == 90);
 }
 
-TEST_CASE("stream intake: messages keep their order behind one that waits for a zone",
-          "[jetstream]") {
-  const bool has_files = std::filesystem::exists("/usr/share/zoneinfo/Asia/Tokyo");
+TEST_CASE("stream intake: a schedule follows its time zone, also after a restart", "[jetstream]") {
   stream_fixture f(with_schedules);
   const std::string zoned = schedule("@daily") + "\r\nNats-Schedule-Time-Zone: ";
-  f.intake->publish(
-      {"s", "r", stream_fixture::block(zoned + (has_files ? "Asia/Tokyo" : "UTC")), ""}, f.now,
-      f.out);
-  CHECK(f.messages() == 0);
-  f.publish("later");
-  CHECK(has(f.last("later"), "Nats-Sequence: 2"));
+  f.publish("s", zoned + "Asia/Tokyo");
   CHECK(f.refused("s", zoned + "../../../etc/localtime") == 10223);
   CHECK(f.refused("s", zoned + "Asia") == 10223);
   f.restart();
   f.pass(24h);
-  CHECK(
-      has(f.last("t"), has_files ? "Stamp: 2026-01-01T15:00:00Z" : "Stamp: 2026-01-02T00:00:00Z"));
+  CHECK(has(f.last("t"), "Stamp: 2026-01-01T15:00:00Z"));
 }
 
 TEST_CASE("stream intake: counters go on from values that only the disk has", "[jetstream]") {

@@ -5,7 +5,6 @@ import unittest
 from typing import Any
 
 from harness import Server, msg, pub, wait_until
-from harness.jetstream import header
 from harness.reload_case import troupe_only
 from harness.replica_case import ON, Caller
 from harness.server import run_binary
@@ -83,15 +82,6 @@ class StuckJobs(StatusCase):
         self.assertEqual(self.api.store("OTHER"), 1)
         self.assertRegex(self.problem(self.server, "job_failed")["reason"], f'"ORDERS".*{REASON}')
         self.assertEqual(sample(self.server, "failed_jobs_total", "commit"), 1)
-
-    def test_a_failed_read_leaves_a_memory_stream_its_messages(self) -> None:
-        self.api.create("M", subjects=["m.>"], storage="memory", allow_msg_schedules=True)
-        self.api.store("m.a", "kept")
-        order(self.server, "read")  # the lane loads the time zone
-        schedule = header(Nats_Schedule="@yearly", Nats_Schedule_Target="m.t", Nats_Schedule_Time_Zone="UTC")
-        self.assertEqual(self.api.publish("m.cron", "tick", schedule)["seq"], 2)
-        self.assertEqual(sample(self.server, "failed_jobs_total", "read"), 1)
-        self.assertEqual(self.api.api("STREAM.INFO.M")["state"]["messages"], 2)
 
     def test_a_stop_ends_an_injected_hang(self) -> None:
         server = doomed(self, ON)

@@ -66,7 +66,7 @@ struct publish_result {
     duplicate,
     refused,
     /// Nothing has changed; repeat the call once another thread has read message `seq`. A
-    /// schedule that waits for its time zone has no `seq`, nor has a rollup that is under way.
+    /// rollup that is under way has no `seq`.
     needs_read,
   };
   outcome what = outcome::stored;

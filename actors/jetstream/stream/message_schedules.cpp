@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/auth/time_zones.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -10,23 +11,20 @@ namespace troupe::jetstream {
 namespace {
 
 struct occurrence {
-  enum class state : uint8_t { found, no_schedule, bad_pattern, bad_zone, needs_zone };
+  enum class state : uint8_t { found, no_schedule, bad_pattern, bad_zone };
   state what = state::no_schedule;
   std::int64_t time = 0;
   bool repeats = false;
 };
 
-occurrence next_occurrence(const schedule_headers& said, std::int64_t created, std::int64_t after,
-                           zone_cache& zones) {
+occurrence next_occurrence(const schedule_headers& said, std::int64_t created, std::int64_t after) {
   using state = occurrence::state;
-  const utc_offset utc;
-  const utc_offset* zone = said.time_zone ? zones.find(*said.time_zone) : &utc;
-  if (!zone) return {state::needs_zone};
-  if (said.time_zone && !*zone) return {state::bad_zone};
+  const utc_offset zone = said.time_zone ? find_time_zone(*said.time_zone) : utc_offset{};
+  if (said.time_zone && !zone) return {state::bad_zone};
   if (said.schedule.value_or("").empty()) return {};
   const auto pattern = schedule_pattern::parse(*said.schedule);
   if (!pattern || (said.time_zone && !pattern->takes_zone())) return {state::bad_pattern};
-  const auto time = pattern->next(created, after, *zone);
+  const auto time = pattern->next(created, after, zone);
   if (!time) return {state::bad_pattern};
   return {state::found, *time, pattern->repeats()};
 }
@@ -70,17 +68,14 @@ std::string generated_headers(std::string_view model, std::string_view scheduler
 
 } // namespace
 
-objection check_schedule(const stream_config& config, incoming_message& m, zone_cache& zones,
-                         std::int64_t now) {
+objection check_schedule(const stream_config& config, incoming_message& m, std::int64_t now) {
   const schedule_headers& said = m.said.schedule;
   if (said.schedule.value_or("").empty() && !said.time_zone) return {};
   if (!config.allow_msg_schedules)
     return publish_result::refusal(api_errc::message_schedules_disabled);
-  switch (next_occurrence(said, now, now, zones).what) {
+  switch (next_occurrence(said, now, now).what) {
   case occurrence::state::no_schedule:
     return {};
-  case occurrence::state::needs_zone:
-    return publish_result{publish_result::outcome::needs_read};
   case occurrence::state::bad_zone:
     return publish_result::refusal(api_errc::message_schedules_time_zone_invalid);
   case occurrence::state::bad_pattern:
@@ -94,13 +89,11 @@ objection check_schedule(const stream_config& config, incoming_message& m, zone_
   return {};
 }
 
-bool message_schedules::note(const storage::message_view& m, const schedule_headers& said,
-                             std::int64_t after, zone_cache& zones) {
-  const occurrence first = next_occurrence(said, m.time, after, zones);
-  if (first.what == occurrence::state::needs_zone) return false;
+void message_schedules::note(const storage::message_view& m, const schedule_headers& said,
+                             std::int64_t after) {
+  const occurrence first = next_occurrence(said, m.time, after);
   if (first.what == occurrence::state::found) start(m.subject, {first.time, m.sequence});
   else stop(m.subject);
-  return true;
 }
 
 void message_schedules::start(std::string_view subject, slot when) {
@@ -122,8 +115,7 @@ void message_schedules::sweep(const storage::stream_store& store) {
 }
 
 std::optional<stream_seq> message_schedules::fire(const storage::stream_store& store,
-                                                  zone_cache& zones, std::int64_t now,
-                                                  const publisher& publish) {
+                                                  std::int64_t now, const publisher& publish) {
   constexpr std::size_t cost_of_one = 8;
   for (step_budget budget; budget && next_due() <= now; budget.spend(cost_of_one)) {
     const stream_seq seq = by_time_.begin()->first.second;
@@ -136,8 +128,7 @@ std::optional<stream_seq> message_schedules::fire(const storage::stream_store& s
     }
     const std::string own_headers{model->headers};
     const schedule_headers said = read_publish_headers(own_headers).schedule;
-    const occurrence next = next_occurrence(said, model->time, now, zones);
-    if (next.what == occurrence::state::needs_zone) return stream_seq{};
+    const occurrence next = next_occurrence(said, model->time, now);
     if (const auto source = said.source ? store.subject(*said.source).value() : std::nullopt) {
       model = store.read(source->last);
       if (would_wait(model)) return source->last;

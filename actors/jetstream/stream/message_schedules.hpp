@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include "actors/jetstream/stream/due_work.hpp"
 #include "actors/jetstream/stream/incoming_message.hpp"
-#include "actors/jetstream/stream/zone_cache.hpp"
 #include "protocol/jetstream/stream_config.hpp"
 #include "storage/stream_store.hpp"
 
@@ -23,8 +23,7 @@ namespace troupe::jetstream {
 inline constexpr std::string_view schedule_ends = "purge";
 
 /// Checks the schedule of a published message, if it has one, and adds its rollup header.
-objection check_schedule(const stream_config& config, incoming_message& m, zone_cache& zones,
-                         std::int64_t now);
+objection check_schedule(const stream_config& config, incoming_message& m, std::int64_t now);
 
 class message_schedules {
 public:
@@ -32,16 +31,15 @@ public:
   using publisher = std::function<bool(incoming_message&)>;
 
   /// A stored message starts, replaces or stops the schedule of its subject, with the first
-  /// occurrence later than `after`. False: nothing has changed, its zone has to be loaded first.
-  bool note(const storage::message_view& m, const schedule_headers& said, std::int64_t after,
-            zone_cache& zones);
+  /// occurrence later than `after`.
+  void note(const storage::message_view& m, const schedule_headers& said, std::int64_t after);
   /// Forgets schedules whose messages are gone, once they are the majority.
   void sweep(const storage::stream_store& store);
 
   std::int64_t next_due() const { return by_time_.empty() ? never : by_time_.begin()->first.first; }
-  /// One step. Returns the message that it needs from the disk, or 0 if it needs a zone.
-  std::optional<stream_seq> fire(const storage::stream_store& store, zone_cache& zones,
-                                 std::int64_t now, const publisher& publish);
+  /// One step. Returns the message that it needs from the disk.
+  std::optional<stream_seq> fire(const storage::stream_store& store, std::int64_t now,
+                                 const publisher& publish);
 
 private:
   using slot = std::pair<std::int64_t, stream_seq>;

@@ -180,7 +180,7 @@ struct publish_checks {
     return publish_result::refusal(api_errc::stream_wrong_last_msg_id, "");
   }
 
-  objection schedule() const { return check_schedule(config, m, stream.zones, now); }
+  objection schedule() const { return check_schedule(config, m, now); }
 
   /// A message may cancel the schedule of another subject.
   objection cancellation() const {

@@ -13,7 +13,6 @@
 #include "actors/jetstream/stream/incoming_message.hpp"
 #include "actors/jetstream/stream/stream_clock.hpp"
 #include "actors/jetstream/stream/usage_meter.hpp"
-#include "actors/jetstream/stream/zone_cache.hpp"
 #include "protocol/jetstream/stream_config.hpp"
 #include "storage/stream_store.hpp"
 
@@ -47,7 +46,6 @@ struct checked_stream {
   const stream_usage& usage;
   const dedupe_table& ids;
   const stream_clock& clock;
-  zone_cache& zones;
   std::string_view last_id;
   bool disk_is_full;
 };

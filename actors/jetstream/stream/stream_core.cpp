@@ -280,7 +280,7 @@ stream_seq stream_core::store_message(const incoming_message& m, std::int64_t no
   if (config_.allow_msg_ttl && m.said.ttl.what == message_ttl::kind::seconds)
     expiry_.add_ttl(*store_, stored, m.said.ttl.seconds);
   if (config_.allow_msg_schedules) {
-    schedules_.note(stored, m.said.schedule, now, zones_); // the check has loaded its zone
+    schedules_.note(stored, m.said.schedule, now);
     schedules_.sweep(*store_);
   }
   // A larger surplus comes from a lowered limit and is left to trim().
@@ -479,7 +479,7 @@ std::optional<stream_seq> stream_core::advance(std::int64_t now, held_answers& o
   }
   // The rest of a scan may find that a schedule was stopped.
   if (!missing && !scan_ && schedules_due() <= now)
-    missing = schedules_.fire(*store_, zones_, now,
+    missing = schedules_.fire(*store_, now,
                               [&](incoming_message& m) { return !accept(m, now, out).why; });
   const std::optional<stream_seq> for_settling = tidy(now);
   // One prefetch brings the pages of all, but only one record.
@@ -512,9 +512,8 @@ std::optional<stream_seq> stream_core::scan() {
     if (m) {
       const publish_headers said = read_publish_headers(m->headers);
       // Each message replaces or stops the schedule of its subject, so only the last one counts.
-      if (config_.allow_msg_schedules && store_->last_of(m->subject) == seq
-          && !schedules_.note(*m, said.schedule, scan_->last_time, zones_))
-        return stream_seq{};
+      if (config_.allow_msg_schedules && store_->last_of(m->subject) == seq)
+        schedules_.note(*m, said.schedule, scan_->last_time);
       if (config_.allow_msg_ttl && said.ttl.what == message_ttl::kind::seconds)
         expiry_.add_ttl(*store_, *m, said.ttl.seconds);
     }

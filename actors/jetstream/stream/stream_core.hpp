@@ -103,10 +103,8 @@ public:
 
   stream_clock& clock() { return clock_; }
   std::int64_t next_due() const;
-  /// One step of the work that is due. Returns the message that it needs from the disk, or 0 if it
-  /// needs a zone.
+  /// One step of the work that is due. Returns the message that it needs from the disk.
   std::optional<stream_seq> advance(std::int64_t now, held_answers& out);
-  zone_cache& zones() { return zones_; }
 
   // The store.
 
@@ -155,7 +153,7 @@ private:
   };
 
   checked_stream checked() {
-    return {config_, *store_, *usage_, ids_, clock_, zones_, last_id_, disk_is_full_};
+    return {config_, *store_, *usage_, ids_, clock_, last_id_, disk_is_full_};
   }
   bool discards_old() const {
     return config_.discard == discard_policy::old_messages
@@ -212,7 +210,6 @@ private:
 
   message_expiry expiry_;
   message_schedules schedules_;
-  zone_cache zones_;
   std::optional<timer_scan> scan_;
   bool exceeds_totals_ = false;                        // max_msgs or max_bytes, possibly
   std::optional<stream_size> late_trim_;               // when the trim began to miss pages

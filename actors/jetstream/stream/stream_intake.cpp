@@ -112,7 +112,6 @@ blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) 
                                    core_.store().page_waits() > waits))
       refuse(m, make_api_error(api_errc::stream_store_failed, "the disk cannot be read"), out);
     else if (missing) return load(*missing);
-    core_.zones().trim();
     budget.spend(1 + message_backlog::bytes_of(m) / 1024);
     if (left_from_hold_ > 0) --left_from_hold_;
   }
@@ -120,7 +119,7 @@ blocking_work stream_intake::drain_backlog(std::int64_t now, held_answers& out) 
 }
 
 blocking_work stream_intake::load(stream_seq missing) {
-  if (missing == stream_seq{}) return core_.zones().take_work();
+  if (missing == stream_seq{}) return {}; // a rollup goes on in the next step
   return [fetch = core_.store().prefetch(missing)] { static_cast<void>(fetch()); };
 }
 

@@ -82,8 +82,7 @@ private:
   atomic_batches atomic_;
   fast_batches fast_;
 
-  /// The first one waits for a counter's value, a time zone or its rollup; the others keep their
-  /// order.
+  /// The first one waits for a counter's value or for its rollup; the others keep their order.
   message_backlog backlog_;
   std::size_t left_from_hold_ = 0; // the first ones of the backlog
   read_attempts backlog_reads_, core_reads_;
