@@ -25,17 +25,10 @@ install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private}
         PRE_INCLUDE_REGEXES "libcaf_" "libfmt[.]" "libsimdjson[.]" "libsodium[.]" "libxxhash[.]"
                             "libcjose[.]" "libjansson[.]"
         PRE_EXCLUDE_REGEXES ".*")
-# All but GCC's runtime, and the C library, which comes with its loader; libcurl is loaded when it is needed.
+# All but GCC's runtime, and the C library, which comes with its loader.
 set(given "ld-linux" "linux-vdso" "lib(c|m|pthread|dl|rt|resolv|gcc_s|stdc[+][+])[.]so")
 install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private} COMPONENT portable EXCLUDE_FROM_ALL
         PRE_EXCLUDE_REGEXES ${given})
-list(JOIN given "\" \"" given_list)
-find_library(TROUPE_CURL NAMES libcurl.so.4 REQUIRED)
-install(CODE "
-  file(GET_RUNTIME_DEPENDENCIES LIBRARIES \"${TROUPE_CURL}\" RESOLVED_DEPENDENCIES_VAR found
-       PRE_EXCLUDE_REGEXES \"${given_list}\")
-  file(INSTALL \"${TROUPE_CURL}\" \${found} DESTINATION \"\${CMAKE_INSTALL_PREFIX}/${private}\" FOLLOW_SYMLINK_CHAIN)"
-  COMPONENT portable EXCLUDE_FROM_ALL)
 
 # On PATH, this folder serves tools that start `nats-server`.
 install(CODE "

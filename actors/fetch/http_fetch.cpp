@@ -1,5 +1,6 @@
 #include "actors/fetch/http_fetch.hpp"
 
+#include <curl/curl.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
@@ -10,7 +11,6 @@
 #include <optional>
 #include <string_view>
 
-#include "actors/fetch/curl_library.hpp"
 #include "actors/fetch/fetch_tls.hpp"
 #include "actors/fetch/kept_connections.hpp"
 #include "actors/fetch/name_lookup.hpp"
@@ -104,18 +104,18 @@ CURLcode set_up_tls(CURL*, void* context, void* given) {
 /// One request to one server, and its answer. Everything runs inside `run`, on the caller's thread.
 class exchange {
 public:
-  exchange(const curl_library& curl, const http_question& question, const http_url& url)
-      : curl_(curl), question_(question), url_(url), easy_(curl.easy_init()) {
+  exchange(const http_question& question, const http_url& url)
+      : question_(question), url_(url), easy_(curl_easy_init()) {
     if (question.kept) multi_ = question.kept->take();
     is_open_ = multi_ != nullptr;
-    if (!is_open_) multi_ = curl_multi(curl.multi_init(), {&curl});
+    if (!is_open_) multi_.reset(curl_multi_init());
   }
   ~exchange() {
-    if (easy_ && multi_) curl_.multi_remove_handle(multi_.get(), easy_);
-    if (easy_) curl_.easy_cleanup(easy_);
+    if (easy_ && multi_) curl_multi_remove_handle(multi_.get(), easy_);
+    if (easy_) curl_easy_cleanup(easy_);
     if (question_.kept && went_well_) question_.kept->keep(std::move(multi_));
-    curl_.slist_free_all(headers_);
-    curl_.slist_free_all(addresses_);
+    curl_slist_free_all(headers_);
+    curl_slist_free_all(addresses_);
   }
   exchange(const exchange&) = delete;
   exchange& operator=(const exchange&) = delete;
@@ -133,25 +133,25 @@ public:
     set_request();
     set_tls();
     if (refused_ != CURLE_OK)
-      return error{errc::unavailable, std::string("this libcurl cannot be used: ") + curl_.easy_strerror(refused_)};
+      return error{errc::unavailable, std::string("this libcurl cannot be used: ") + curl_easy_strerror(refused_)};
     return perform(deadline, stop);
   }
 
   /// Where the answer leads; empty: nowhere.
   std::string next() const {
     char* url = nullptr;
-    curl_.easy_getinfo(easy_, CURLINFO_REDIRECT_URL, &url);
+    curl_easy_getinfo(easy_, CURLINFO_REDIRECT_URL, &url);
     return url ? url : "";
   }
 
 private:
   template <class T>
   void set(CURLoption option, T value) {
-    const CURLcode code = curl_.easy_setopt(easy_, option, value);
+    const CURLcode code = curl_easy_setopt(easy_, option, value);
     if (refused_ == CURLE_OK) refused_ = code;
   }
   void append(curl_slist*& list, const std::string& text) {
-    if (curl_slist* longer = curl_.slist_append(list, text.c_str())) list = longer;
+    if (curl_slist* longer = curl_slist_append(list, text.c_str())) list = longer;
   }
 
   /// libcurl would wait for its own lookups when it is to stop, and begin one for each request.
@@ -233,21 +233,21 @@ private:
 
   result<http_answer> perform(steady::time_point deadline, const std::stop_token& stop) {
     set(CURLOPT_TIMEOUT_MS, static_cast<long>(std::max(left_until(deadline), milliseconds(1)).count()));
-    curl_.multi_add_handle(multi_.get(), easy_);
-    const std::stop_callback wake(stop, [this] { curl_.multi_wakeup(multi_.get()); });
+    curl_multi_add_handle(multi_.get(), easy_);
+    const std::stop_callback wake(stop, [this] { curl_multi_wakeup(multi_.get()); });
     for (int running = 1; running > 0;) {
       if (stop.stop_requested()) return stopping();
       const milliseconds left = left_until(deadline);
       if (left <= milliseconds(0)) return out_of_time();
-      if (curl_.multi_perform(multi_.get(), &running) != CURLM_OK) return error{errc::unavailable, "the request failed"};
-      if (running > 0) curl_.multi_poll(multi_.get(), nullptr, 0, static_cast<int>(left.count()), nullptr);
+      if (curl_multi_perform(multi_.get(), &running) != CURLM_OK) return error{errc::unavailable, "the request failed"};
+      if (running > 0) curl_multi_poll(multi_.get(), nullptr, 0, static_cast<int>(left.count()), nullptr);
     }
     int others = 0;
-    const CURLMsg* done = curl_.multi_info_read(multi_.get(), &others);
+    const CURLMsg* done = curl_multi_info_read(multi_.get(), &others);
     if (!done) return error{errc::unavailable, "the request failed"};
     if (done->data.result != CURLE_OK) return failure(done->data.result);
     long status = 0;
-    curl_.easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
     answer_.status = static_cast<unsigned>(status);
     went_well_ = true;
     return std::move(answer_);
@@ -282,7 +282,7 @@ private:
 
   error failure(CURLcode code) const {
     if (too_large_) return {errc::limit_exceeded, "the answer is too large"};
-    const std::string text = one_line(said_[0] ? said_.data() : curl_.easy_strerror(code));
+    const std::string text = one_line(said_[0] ? said_.data() : curl_easy_strerror(code));
     switch (code) {
       case CURLE_OPERATION_TIMEDOUT: return out_of_time();
       case CURLE_GOT_NOTHING:
@@ -294,13 +294,12 @@ private:
       default: return {errc::unavailable, text};
     }
     long number = 0;
-    curl_.easy_getinfo(easy_, CURLINFO_OS_ERRNO, &number);
+    curl_easy_getinfo(easy_, CURLINFO_OS_ERRNO, &number);
     const std::string cause =
         number != 0 ? system_error_text(static_cast<int>(number)) : as_go_error(text);
     return {errc::unavailable, dial_ + " " + first_ + ": connect: " + cause};
   }
 
-  const curl_library& curl_;
   const http_question& question_;
   const http_url& url_;
   CURL* const easy_;
@@ -358,11 +357,11 @@ result<http_answer> http_fetch(http_question question, const std::stop_token& st
   const auto failed = [&](const error& e) {
     return error{e.code, verb + go_quote(shown) + ": " + e.context};
   };
-  auto curl = load_curl();
-  if (!curl) return failed(curl.error());
+  static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
+  if (started != CURLE_OK) return failed({errc::unavailable, std::string("libcurl: ") + curl_easy_strerror(started)});
   auto url = parse_http_url(question.url);
   for (int requests = 1; url; ++requests) {
-    exchange one(**curl, question, *url);
+    exchange one(question, *url);
     auto answer = one.run(deadline, stop);
     storage::note_progress();
     if (!answer) return failed(answer.error());

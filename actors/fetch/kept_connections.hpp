@@ -5,23 +5,23 @@
 // would give a connection that was checked by one block to a request with another.
 #pragma once
 
+#include <curl/curl.h>
+
 #include <chrono>
 #include <cstddef>
 #include <memory>
 #include <mutex>
 #include <vector>
 
-#include "actors/fetch/curl_library.hpp"
 #include "actors/workers/timed_task.hpp"
 
 namespace troupe {
 
-struct curl_multi_cleanup {
-  const curl_library* curl = nullptr;
-  void operator()(CURLM* multi) const { curl->multi_cleanup(multi); }
+struct curl_multi_closer {
+  void operator()(CURLM* multi) const { curl_multi_cleanup(multi); }
 };
 /// What a request runs in; its connections are open as long as it lives.
-using curl_multi = std::unique_ptr<CURLM, curl_multi_cleanup>;
+using curl_multi = std::unique_ptr<CURLM, curl_multi_closer>;
 
 class kept_connections {
 public:

@@ -11,10 +11,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-curl_multi new_connection() {
-  const curl_library* curl = load_curl().value();
-  return curl_multi(curl->multi_init(), {curl});
-}
+curl_multi new_connection() { return curl_multi(curl_multi_init()); }
 
 } // namespace
 

@@ -233,8 +233,7 @@ class Package(unittest.TestCase):
         machine.run("bash", "-c", "mv /opt/troupe-* /opt/troupe; PATH=/opt/troupe/lib/troupe/bin:$PATH; nats-server -m 8222 >/tmp/log 2>&1 &")
         wait_until(lambda: "Server is ready" in machine.run("cat", "/tmp/log").stdout, "the node to be ready")
         self.publish_and_read(machine)
-        brought = "cd /opt/troupe/lib/troupe; LD_LIBRARY_PATH=. ldd libcurl.so.4 | grep 'not found'"
-        self.assertEqual(machine.run("bash", "-c", brought, check=False).stdout, "")
+        self.assertRegex(machine.run("ldd", "/opt/troupe/bin/troupe").stdout, r"libcurl\.so\.4 => /opt/troupe/")
         complete = (". /opt/troupe/share/bash-completion/completions/troupe; COMP_WORDS=(troupe {}); COMP_CWORD={}; _troupe 2>/dev/null;"
                     "echo ${{COMPREPLY[*]}}")
         for words, offered in (("--sig", "--signal"), ("--signal l", "ldm"), ("-sl = re", "reopen reload"), ("-c /etc/hostna", "/etc/hostname"),
@@ -250,9 +249,6 @@ class Package(unittest.TestCase):
         os.mkdir(archive)
         subprocess.run(["tar", "xzf", *glob.glob(self.folder + "/troupe-*.tar.gz"), "-C", archive, "--strip-components=1"], check=True)
         start = ["unshare", "--mount", "bash", "-c", ELSEWHERE, "elsewhere", root, archive]
-        brought = subprocess.run([*start, LOADER, "--library-path", "/mnt/lib/troupe", "--list",
-                                  "/mnt/lib/troupe/libcurl.so.4"], capture_output=True, text=True, check=True).stdout
-        self.assertNotIn("not found", brought)
         with open(archive + "/start", "w", encoding="utf-8") as f:
             f.write(f'#!/bin/sh\nexec {shlex.join(start)} /mnt/bin/troupe "$@"\n')
         os.chmod(archive + "/start", 0o755)
