@@ -18,7 +18,7 @@ lists; commas or new lines between entries; `#` and `//` start comments; `$NAME`
 environment variable. Names do not depend on case. Plain JSON is fine too.
 
 `include 'file'` inserts the contents of a file, also within a list. The path is relative to the including file.
-`include 'users/*.conf'` inserts all matching files, sorted by name. Files may be UTF-8 or UTF-16.
+`include 'users/*.conf'` inserts all matching files, sorted by name. Files may be UTF-8, or UTF-16 with a byte order mark.
 
 - **Integers** take units: `k m g t p e` are powers of 1000; `kb ki kib` and so on powers of 1024.
 - **Durations** are texts: `"500ms"`, `"2m"`, `"1h30m"`. A plain number is seconds, and is warned about.

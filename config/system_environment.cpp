@@ -2,33 +2,21 @@
 #include "config/parser.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <glob.h>
-#include <sstream>
 
-#include "protocol/system_error.hpp"
+#include "config/read_file.hpp"
 
 namespace troupe::config {
 
 namespace {
 
 result<std::string> read_whole_file(const std::string& path) {
-  auto why = [&path](int code) {
-    return error{code == ENOENT ? errc::not_found : errc::unavailable,
-                 "open " + path + ": " + system_error_text(code)};
-  };
-  std::error_code ec;
-  if (std::filesystem::is_directory(path, ec))
-    return error{errc::io_failed, "read " + path + ": is a directory"};
-  errno = 0;
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return why(errno);
-  std::ostringstream out;
-  out << in.rdbuf();
-  return std::move(out).str();
+  constexpr size_t max_bytes = size_t{256} << 20;
+  const auto bytes = config::read_file(path, max_bytes);
+  if (!bytes) return bytes.error();
+  return std::string(*bytes);
 }
 
 /// As a shell would: no hidden files; folders are left out.

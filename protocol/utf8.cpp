@@ -1,5 +1,9 @@
 #include "protocol/utf8.hpp"
 
+#include <iconv.h>
+
+#include <cstdint>
+
 #include "protocol/ascii_run.hpp"
 
 namespace troupe {
@@ -19,32 +23,24 @@ lead_byte classify(unsigned char lead) {
   return {0, 0, 0};
 }
 
+bool has_utf16_mark(std::string_view bytes) {
+  return bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF");
+}
 
-result<std::string> utf8_of_utf16(std::string_view bytes, bool big_endian) {
-  const auto broken = [](size_t at) {
-    return error{errc::malformed, "broken UTF-16 at byte " + std::to_string(at) + ": save it as UTF-8"};
-  };
-  const auto unit_at = [&](size_t i) {
-    const auto first = static_cast<unsigned char>(bytes[i]);
-    const auto second = static_cast<unsigned char>(bytes[i + 1]);
-    return static_cast<char32_t>(big_endian ? first << 8 | second : second << 8 | first);
-  };
-  if (bytes.size() % 2 != 0) return broken(bytes.size());
-  std::string out;
-  out.reserve(bytes.size() / 2 + 16);
-  for (size_t i = 0; i < bytes.size(); i += 2) {
-    char32_t rune = unit_at(i);
-    if (is_high_surrogate(rune)) {
-      const char32_t low = i + 2 < bytes.size() ? unit_at(i + 2) : 0;
-      if (!is_low_surrogate(low)) return broken(i);
-      rune = 0x10000 + ((rune - 0xD800) << 10) + (low - 0xDC00);
-      i += 2;
-    } else if (is_low_surrogate(rune)) {
-      return broken(i);
-    }
-    append_rune(out, rune);
-  }
-  return out;
+result<std::string> utf8_of_utf16(std::string bytes) {
+  const iconv_t converter = ::iconv_open("UTF-8", "UTF-16");
+  if (reinterpret_cast<intptr_t>(converter) == -1)
+    return error{errc::unavailable, "this system's iconv cannot read UTF-16: save it as UTF-8"};
+  std::string text(bytes.size() / 2 * 3, '\0');
+  char *in = bytes.data(), *out = text.data();
+  size_t in_left = bytes.size(), out_left = text.size();
+  ::iconv(converter, &in, &in_left, &out, &out_left);
+  ::iconv_close(converter);
+  if (in_left > 0)
+    return error{errc::malformed, "broken UTF-16 at byte " + std::to_string(in - bytes.data())
+                                      + ": save it as UTF-8"};
+  text.resize(text.size() - out_left);
+  return text;
 }
 
 } // namespace
@@ -105,32 +101,21 @@ void append_rune(std::string& out, char32_t rune) {
   }
 }
 
-encoded_text detect_encoding(std::string_view bytes) {
-  using enum text_encoding;
-  using namespace std::string_view_literals;
-  const auto begins = [&](std::string_view mark) { return bytes.starts_with(mark); };
-  if (begins("\xEF\xBB\xBF"sv)) return {utf8, bytes.substr(3)};
-  if (begins("\xFF\xFE\0\0"sv) || begins("\0\0\xFE\xFF"sv)) return {utf32, bytes.substr(4)};
-  if (begins("\xFF\xFE"sv)) return {utf16_le, bytes.substr(2)};
-  if (begins("\xFE\xFF"sv)) return {utf16_be, bytes.substr(2)};
-  if (bytes.size() >= 4) {
-    const bool zeros[] = {bytes[0] == 0, bytes[1] == 0, bytes[2] == 0, bytes[3] == 0};
-    if (!zeros[0] && zeros[1] && !zeros[2] && zeros[3]) return {utf16_le, bytes};
-    if (zeros[0] && !zeros[1] && zeros[2] && !zeros[3]) return {utf16_be, bytes};
-  }
-  return {utf8, bytes};
+std::string_view without_utf8_mark(std::string_view bytes) {
+  return bytes.substr(bytes.starts_with("\xEF\xBB\xBF") ? 3 : 0);
+}
+
+bool is_wide_text(std::string_view bytes) {
+  return has_utf16_mark(bytes) || bytes.substr(0, 2).contains('\0');
 }
 
 result<std::string> utf8_of_file(std::string_view bytes) {
-  const auto [encoding, body] = detect_encoding(bytes);
-  switch (encoding) {
-  case text_encoding::utf8:
-    return std::string(body);
-  case text_encoding::utf32:
-    return error{errc::malformed, "encoded as UTF-32: save it as UTF-8"};
-  default:
-    return utf8_of_utf16(body, encoding == text_encoding::utf16_be);
-  }
+  auto text = has_utf16_mark(bytes) ? utf8_of_utf16(std::string(bytes))
+                                    : std::string(without_utf8_mark(bytes));
+  if (text && is_wide_text(*text))
+    return error{errc::malformed, "it begins with zero bytes, as UTF-32 and UTF-16 without a byte "
+                                  "order mark do: save it as UTF-8"};
+  return text;
 }
 
 } // namespace troupe

@@ -36,19 +36,14 @@ std::string replace_invalid_utf8(std::string_view text);
 /// Appends a code point, which must be one.
 void append_rune(std::string& out, char32_t rune);
 
-/// How the bytes of a text file are to be read.
-enum class text_encoding : uint8_t { utf8, utf16_le, utf16_be, utf32 };
-struct encoded_text {
-  text_encoding encoding = text_encoding::utf8;
-  std::string_view body; // without the byte order mark
-};
+/// Removes the byte order mark of UTF-8 from the front, if it is there.
+std::string_view without_utf8_mark(std::string_view bytes);
 
-/// Tells by the byte order mark; UTF-16 without one by the zeros beside the first two letters.
-encoded_text detect_encoding(std::string_view bytes);
+/// Returns whether a file begins as UTF-16 or UTF-32 does, so that an error can name that cause.
+bool is_wide_text(std::string_view bytes);
 
-/// A text file as UTF-8 without a byte order mark, as Windows and its editors save it: with that
-/// mark, or as UTF-16. An error's context says what is wrong with the encoding. Bytes of a file
-/// without a mark stay as they are.
+/// Returns a text file as UTF-8 without a byte order mark. UTF-16 needs its mark; the other bytes
+/// of a file stay as they are. An error says what is wrong with the encoding.
 result<std::string> utf8_of_file(std::string_view bytes);
 
 } // namespace troupe

@@ -14,6 +14,7 @@
 
 #include "actors/auth/url_source.hpp"
 #include "actors/observe/snapshots.hpp"
+#include "config/read_file.hpp"
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
 
@@ -36,21 +37,10 @@ int64_t steady_s() {
   return duration_cast<seconds>(steady_clock::now().time_since_epoch()).count();
 }
 
-result<std::string> read_file(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-  if (fd < 0 && errno == ENOENT) return error{errc::not_found, "account missing"};
-  if (fd < 0) return file_failed("open", path);
-  std::string text(max_jwt_bytes + 1, '\0');
-  size_t n = 0;
-  ssize_t got = 0;
-  while (n < text.size() && (got = ::read(fd, text.data() + n, text.size() - n)) > 0)
-    n += static_cast<size_t>(got);
-  ::close(fd);
-  if (got < 0) return file_failed("read", path);
-  if (n > max_jwt_bytes) return error{errc::limit_exceeded, path + " is too large for a JWT"};
-  text.resize(n);
-  text.shrink_to_fit();
-  return text;
+result<std::string> read_jwt_text(const std::string& path) {
+  const auto text = config::read_file(path, max_jwt_bytes, {.follows_symlink = false});
+  if (text) return std::string(*text);
+  return text.error().code == errc::not_found ? error{errc::not_found, "account missing"} : text.error();
 }
 
 /// Makes the renames and removals in a folder durable.
@@ -75,7 +65,7 @@ struct stored_jwt {
 
 /// Nothing if the file is missing or holds no JWT. Errors: `io_failed`.
 result<std::optional<stored_jwt>> read_jwt_file(const std::string& path) {
-  auto text = read_file(path);
+  auto text = read_jwt_text(path);
   if (!text && text.error().code == errc::io_failed) return text.error();
   std::optional<stored_jwt> out;
   if (text)
@@ -191,7 +181,7 @@ result<std::string> directory_source::fetch(const std::string& key) {
     forget(key);
     return error{errc::not_found, "account missing"};
   }
-  auto text = read_file(path_of(key));
+  auto text = read_jwt_text(path_of(key));
   if (text) touch(key);
   return text;
 }
@@ -282,7 +272,7 @@ std::map<std::string, std::string> directory_source::tombstones() const {
   std::map<std::string, std::string> out;
   for (const std::string& key : deleted_)
     if (!entries_.contains(key))
-      if (auto text = read_file(tombstone_of(key))) out.emplace(key, std::move(*text));
+      if (auto text = read_jwt_text(tombstone_of(key))) out.emplace(key, std::move(*text));
   return out;
 }
 
@@ -299,7 +289,7 @@ directory_source::hash directory_source::contents_hash() {
   hash all{};
   for (auto& [key, e] : entries_) {
     if (!e.contents) {
-      auto text = read_file(path_of(key));
+      auto text = read_jwt_text(path_of(key));
       if (!text || text->empty()) continue;
       e.contents = jwt_hash(*text);
     }

@@ -1,13 +1,11 @@
 #include "actors/fetch/s3_credentials.hpp"
 
 #include <algorithm>
-#include <cerrno>
-#include <fstream>
 #include <string>
 #include <variant>
 
+#include "config/read_file.hpp"
 #include "protocol/client/go_quote.hpp"
-#include "protocol/system_error.hpp"
 #include "protocol/text.hpp"
 #include "protocol/url.hpp"
 
@@ -20,13 +18,9 @@ constexpr auto renewal_pause = 5s, source_timeout = 10s;
 constexpr size_t max_token_file_bytes = 64 * 1024;
 
 result<std::string> read_token_file(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  std::string text(max_token_file_bytes, '\0');
-  in.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!in.is_open() || in.bad())
-    return error{errc::unavailable, "reading " + go_quote(path) + ": " + system_error_text(errno)};
-  text.resize(static_cast<size_t>(in.gcount()));
-  return text;
+  const auto text = config::read_file(path, max_token_file_bytes);
+  if (!text) return error{errc::unavailable, text.error().context};
+  return std::string(*text);
 }
 
 /// A proxy cannot reach an endpoint of this machine, and must not see its answer.

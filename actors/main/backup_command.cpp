@@ -12,6 +12,7 @@
 #include "actors/main/backup_watch.hpp"
 #include "actors/main/command_socket.hpp"
 #include "actors/node/node.hpp"
+#include "config/read_file.hpp"
 #include "protocol/rollback.hpp"
 #include "protocol/system_error.hpp"
 #include "storage/backup/backup_key.hpp"
@@ -34,13 +35,9 @@ result<std::string> load_backup_key(const std::string& path) {
   const auto unusable = [](const std::string& why) {
     return error{errc::unavailable, "cannot use the file of --key-file: " + why};
   };
-  std::FILE* const file = std::fopen(path.c_str(), "rbe");
-  if (file == nullptr) return unusable(system_error_text(errno));
-  const rollback close_file([file] { std::fclose(file); });
-  std::string bytes(storage::max_key_file_bytes + 1, '\0');
-  bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file));
-  if (std::ferror(file) != 0) return unusable(system_error_text(errno));
-  const auto key = storage::read_backup_key(bytes);
+  constexpr size_t max_bytes = size_t{1} << 20; // read_backup_key explains its own, lower limit
+  const auto bytes = config::read_file(path, max_bytes, {.names_path = false});
+  const auto key = bytes ? storage::read_backup_key(*bytes) : bytes.error();
   return key ? key : unusable(key.error().context);
 }
 

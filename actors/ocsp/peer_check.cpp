@@ -12,6 +12,7 @@
 #include "actors/fetch/http_fetch.hpp"
 #include "actors/observe/logger.hpp"
 #include "actors/reactor/tls_session.hpp"
+#include "config/read_file.hpp"
 #include "protocol/base64.hpp"
 #include "protocol/url.hpp"
 
@@ -188,20 +189,11 @@ void peer_check::obey(const config::ocsp_cache_options& options) {
 
 void peer_check::load(answer_cache& into) {
   if (into.options().local) {
-    const std::string path = file_of(into.options());
-    std::error_code ec;
-    const auto size = std::filesystem::file_size(path, ec);
-    if (!ec && size > max_answer_file_bytes) {
-      log::warn("Unable to load OCSP peer cache: {}: file too large", path);
-    } else if (std::ifstream in(path, std::ios::binary); !ec && in) {
-      std::string text(size, '\0');
-      in.read(text.data(), static_cast<std::streamsize>(size));
-      text.resize(static_cast<size_t>(in.gcount()));
-      if (auto ok = into.from_json(text); !ok)
-        log::warn("Unable to load OCSP peer cache: {}", ok.error().context);
-    } else {
+    const auto text = config::read_file(file_of(into.options()), max_answer_file_bytes);
+    if (!text && text.error().code == errc::not_found)
       log::debug("No OCSP peer cache found, starting with empty cache");
-    }
+    else if (const auto ok = text ? into.from_json(*text) : text.error(); !ok)
+      log::warn("Unable to load OCSP peer cache: {}", ok.error().context);
   }
   log::info("OCSP peer cache online, type [{}]", into.options().local ? "local" : "none");
 }

@@ -17,6 +17,7 @@
 #include "actors/reactor/tls_authorities.hpp"
 #include "actors/reactor/tls_chain_rules.hpp"
 #include "actors/reactor/tls_session.hpp"
+#include "config/read_file.hpp"
 #include "protocol/time_text.hpp"
 #include "protocol/url.hpp"
 
@@ -71,16 +72,6 @@ result<x509_ptr> issuer_of(const certificate_chain& chain, const std::string& ca
   if (X509_check_ca(issuer.get()) != 1)
     return error{errc::malformed, subject_text(issuer.get()) + " invalid ca basic constraints: is not ca"};
   return issuer;
-}
-
-/// The first `most` bytes of a file and one more, if it has them.
-result<std::string> read_small_file(const std::string& path, size_t most) {
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return error{errc::not_found, "open " + path + ": no such file"};
-  std::string out(most + 1, '\0');
-  in.read(out.data(), static_cast<std::streamsize>(out.size()));
-  out.resize(static_cast<size_t>(in.gcount()));
-  return out;
 }
 
 } // namespace
@@ -186,9 +177,10 @@ result<void> staple_watch::take_up(const stapled_context& user, const own_certif
 
 result<ocsp_answer> staple_watch::stored(watched& w) {
   if (folder_.empty()) return error{errc::not_found, "store_dir not set"};
-  auto der = read_small_file(folder_ + "/" + w.key, max_ocsp_answer_bytes);
-  if (!der) return der.error();
-  return accept(w, std::move(*der));
+  const auto der = config::read_file(folder_ + "/" + w.key, max_ocsp_answer_bytes);
+  if (der) return accept(w, std::string(*der));
+  if (der.error().code != errc::not_found) log::warn("Unable to load the stored OCSP status: {}", der.error().context);
+  return der.error();
 }
 
 /// Checks an answer and puts it where handshakes find it.

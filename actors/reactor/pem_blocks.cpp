@@ -1,6 +1,5 @@
 #include "actors/reactor/pem_blocks.hpp"
 
-#include <openssl/crypto.h>
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -15,42 +14,11 @@
 
 namespace troupe {
 
-secret_bytes::secret_bytes(secret_bytes&& other) noexcept : bytes_(std::move(other.bytes_)) {
-  other.bytes_.clear();
-}
-
-secret_bytes& secret_bytes::operator=(secret_bytes&& other) noexcept {
-  std::swap(bytes_, other.bytes_); // the other one wipes what was here
-  return *this;
-}
-
-secret_bytes::~secret_bytes() { OPENSSL_cleanse(bytes_.data(), bytes_.size()); }
-
-void secret_bytes::shrink(size_t size) {
-  if (size >= bytes_.size()) return;
-  OPENSSL_cleanse(bytes_.data() + size, bytes_.size() - size);
-  bytes_.resize(size);
-}
-
 namespace {
 
 constexpr std::string_view begin_mark = "-----BEGIN ";
 constexpr std::string_view end_mark = "-----END ";
 constexpr std::string_view dashes = "-----";
-
-/// The file with one byte per character. Blocks are ASCII, so other characters need not survive.
-secret_bytes plain_text(std::string_view file) {
-  const auto [encoding, body] = detect_encoding(file);
-  const bool wide = encoding == text_encoding::utf16_le || encoding == text_encoding::utf16_be;
-  const size_t step = wide ? 2 : 1;
-  const size_t low = encoding == text_encoding::utf16_be ? 1 : 0;
-  secret_bytes out(body.size() / step);
-  for (size_t i = 0; i < out.size(); ++i) {
-    const bool ascii = !wide || body[i * step + 1 - low] == 0;
-    out.data()[i] = ascii ? body[i * step + low] : '?';
-  }
-  return out;
-}
 
 /// Lines without the blanks around them, with their numbers. A line ends with \n, \r or both.
 class line_reader {
@@ -77,7 +45,7 @@ private:
 /// Base64 into bytes that have room for all of the text.
 class base64_reader {
 public:
-  explicit base64_reader(size_t most) : context_(EVP_ENCODE_CTX_new()), out_(most) {
+  explicit base64_reader(size_t most) : context_(EVP_ENCODE_CTX_new()), out_(most, '\0') {
     if (!context_) throw std::bad_alloc();
     EVP_DecodeInit(context_.get());
   }
@@ -96,7 +64,7 @@ public:
   std::optional<secret_bytes> take() {
     int wrote = 0;
     if (EVP_DecodeFinal(context_.get(), at(), &wrote) != 1) return std::nullopt;
-    out_.shrink(size_ + static_cast<size_t>(wrote));
+    out_.resize(size_ + static_cast<size_t>(wrote));
     return std::move(out_);
   }
 
@@ -143,8 +111,7 @@ std::optional<std::string_view> read_body(line_reader& lines, pem_block& out) {
 } // namespace
 
 std::vector<pem_block> read_pem(std::string_view file) {
-  const secret_bytes text = plain_text(file);
-  line_reader lines(text.view());
+  line_reader lines(without_utf8_mark(file));
   std::vector<pem_block> out;
   auto line = lines.next();
   while (line) {
@@ -165,8 +132,7 @@ std::vector<pem_block> read_pem(std::string_view file) {
 }
 
 int find_mistyped_pem(std::string_view file) {
-  const secret_bytes text = plain_text(file);
-  line_reader lines(text.view());
+  line_reader lines(without_utf8_mark(file));
   while (auto line = lines.next())
     if (line->find("BEGIN ") != line->npos && type_of(*line, begin_mark).empty())
       return lines.number();

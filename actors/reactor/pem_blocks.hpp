@@ -1,5 +1,5 @@
-// The PEM blocks of a file as people and their tools save it: behind a byte order mark or in
-// UTF-16, with empty lines, blanks at both ends of a line, lines of any length.
+// The PEM blocks of a file as people and their tools save it: behind the byte order mark of
+// UTF-8, with empty lines, blanks at both ends of a line, lines of any length.
 //
 // Memory that held a key is wiped.
 #pragma once
@@ -8,26 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/secret_bytes.hpp"
+
 namespace troupe {
-
-/// Bytes that are wiped when they are no longer needed.
-class secret_bytes {
-public:
-  secret_bytes() = default;
-  explicit secret_bytes(size_t size) : bytes_(size) {}
-  secret_bytes(secret_bytes&& other) noexcept;
-  secret_bytes& operator=(secret_bytes&& other) noexcept;
-  ~secret_bytes();
-
-  char* data() { return bytes_.data(); }
-  size_t size() const { return bytes_.size(); }
-  std::string_view view() const { return {bytes_.data(), bytes_.size()}; }
-  /// Never grows: that would leave a copy behind.
-  void shrink(size_t size);
-
-private:
-  std::vector<char> bytes_;
-};
 
 struct pem_block {
   std::string type;       // as "CERTIFICATE"

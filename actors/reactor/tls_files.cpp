@@ -3,36 +3,15 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-#include <algorithm>
-#include <cerrno>
-#include <filesystem>
-#include <fstream>
-
 #include "actors/reactor/pem_blocks.hpp"
-#include "protocol/system_error.hpp"
+#include "config/read_file.hpp"
+#include "protocol/utf8.hpp"
 
 namespace troupe {
 
 namespace {
 
 constexpr size_t max_file_bytes = 16 * 1024 * 1024;  // a bundle of all public authorities has 0.2
-
-result<secret_bytes> read_pem_file(const std::string& path) {
-  const auto unreadable = [&path](const char* doing, const std::string& why) {
-    return error{errc::malformed, std::string(doing) + " " + path + ": " + why};
-  };
-  std::error_code ec;
-  if (std::filesystem::is_directory(path, ec)) return unreadable("read", "is a directory");
-  errno = 0;
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return unreadable("open", system_error_text(errno));
-  const auto size = std::filesystem::file_size(path, ec);
-  secret_bytes out(ec ? 64 * 1024 : std::min<size_t>(size, max_file_bytes) + 1);
-  in.read(out.data(), static_cast<std::streamsize>(out.size()));
-  out.shrink(static_cast<size_t>(in.gcount()));
-  if (out.size() > max_file_bytes) return unreadable("read", "file too large");
-  return out;
-}
 
 std::string list_types(const std::vector<std::string>& types) {
   std::string out = "[";
@@ -41,7 +20,7 @@ std::string list_types(const std::vector<std::string>& types) {
 }
 
 const unsigned char* der_of(const pem_block& block) {
-  return reinterpret_cast<const unsigned char*>(block.data.view().data());
+  return reinterpret_cast<const unsigned char*>(block.data.data());
 }
 
 x509_ptr certificate_from(const pem_block& block) {
@@ -61,6 +40,7 @@ error bad_pem(const std::string& text, const std::string& hint = {}) {
 
 /// Why a file has no block that can be used; empty: its text does not tell.
 std::string explain_no_pem(std::string_view text, const std::vector<pem_block>& blocks) {
+  if (is_wide_text(text)) return "it is UTF-16 or UTF-32: save it as UTF-8";
   for (const pem_block& block : blocks)
     if (!block.whole) return "the " + block.type + " of line " + std::to_string(block.line) + " is cut off or damaged";
   if (const int line = find_mistyped_pem(text); line > 0)
@@ -71,7 +51,7 @@ std::string explain_no_pem(std::string_view text, const std::vector<pem_block>& 
 result<std::vector<x509_ptr>> parse_certificates(const secret_bytes& text) {
   std::vector<x509_ptr> out;
   std::vector<std::string> skipped;
-  const auto blocks = read_pem(text.view());
+  const auto blocks = read_pem(text);
   for (const pem_block& block : blocks) {
     if (!block.whole) continue;  // as Go does
     if (block.type != "CERTIFICATE") {
@@ -85,7 +65,7 @@ result<std::vector<x509_ptr>> parse_certificates(const secret_bytes& text) {
   if (!out.empty()) return out;
   if (skipped.empty())
     return bad_pem("tls: failed to find any PEM data in certificate input",
-                   explain_no_pem(text.view(), blocks));
+                   explain_no_pem(text, blocks));
   if (skipped.size() == 1 && skipped[0].ends_with("PRIVATE KEY"))
     return bad_pem("tls: failed to find certificate PEM data in certificate input, but did find a "
                    "private key; PEM inputs may have been switched");
@@ -95,7 +75,7 @@ result<std::vector<x509_ptr>> parse_certificates(const secret_bytes& text) {
 
 result<pkey_ptr> parse_key(const secret_bytes& text) {
   std::vector<std::string> skipped;
-  const auto blocks = read_pem(text.view());
+  const auto blocks = read_pem(text);
   for (const pem_block& block : blocks) {
     if (!block.whole) continue;
     if (block.type != "PRIVATE KEY" && !block.type.ends_with(" PRIVATE KEY")) {
@@ -112,7 +92,7 @@ result<pkey_ptr> parse_key(const secret_bytes& text) {
     return bad_pem("tls: failed to parse private key");
   }
   if (skipped.empty())
-    return bad_pem("tls: failed to find any PEM data in key input", explain_no_pem(text.view(), blocks));
+    return bad_pem("tls: failed to find any PEM data in key input", explain_no_pem(text, blocks));
   if (skipped.size() == 1 && skipped[0] == "CERTIFICATE")
     return bad_pem("tls: found a certificate rather than a key in the PEM for the private key");
   return bad_pem("tls: failed to find PEM block with type ending in \"PRIVATE KEY\" in key input after "
@@ -136,9 +116,9 @@ result<certificate_chain> load_certificate_chain(const std::string& cert_file,
     if (broken) *broken = file;
     return why;
   };
-  auto cert_text = read_pem_file(cert_file);
+  auto cert_text = config::read_file(cert_file, max_file_bytes);
   if (!cert_text) return cert_text.error();
-  auto key_text = read_pem_file(key_file);
+  auto key_text = config::read_file(key_file, max_file_bytes);
   if (!key_text) return key_text.error();
   auto certs = parse_certificates(*cert_text);
   if (!certs) return in_file(cert_file, certs.error());
@@ -150,23 +130,23 @@ result<certificate_chain> load_certificate_chain(const std::string& cert_file,
 }
 
 result<std::vector<x509_ptr>> load_authorities(const std::string& ca_file) {
-  auto text = read_pem_file(ca_file);
+  auto text = config::read_file(ca_file, max_file_bytes);
   if (!text) return text.error();
   std::vector<x509_ptr> out;
-  const auto blocks = read_pem(text->view());
+  const auto blocks = read_pem(*text);
   for (const pem_block& block : blocks)
     if (block.whole && block.type == "CERTIFICATE")
       if (auto one = certificate_from(block)) out.push_back(std::move(one));
   if (out.empty())
-    return bad_pem(ca_file + ": failed to parse root ca certificate", explain_no_pem(text->view(), blocks));
+    return bad_pem(ca_file + ": failed to parse root ca certificate", explain_no_pem(*text, blocks));
   return out;
 }
 
 std::vector<int> find_broken_certificates(const std::string& file) {
   std::vector<int> out;
-  const auto text = read_pem_file(file);
+  const auto text = config::read_file(file, max_file_bytes);
   if (!text) return out;
-  for (const pem_block& block : read_pem(text->view()))
+  for (const pem_block& block : read_pem(*text))
     if (block.type == "CERTIFICATE" && (!block.whole || !certificate_from(block))) out.push_back(block.line);
   return out;
 }

@@ -15,7 +15,7 @@ std::string shown_blocks(const std::string& text) {
   std::string out;
   for (const pem_block& block : read_pem(text))
     out += std::to_string(block.line) + " " + block.type + " "
-           + (block.whole ? std::string(block.data.view()) : "?")
+           + (block.whole ? std::string(block.data) : "?")
            + (block.encrypted ? " locked" : "") + "\n";
   return out;
 }
@@ -37,10 +37,6 @@ TEST_CASE("pem: blocks are read however people save them", "[reactor]") {
   CHECK(shown_blocks(replace_text(certificate_pem, "YWJj\nZGVm", "YWJjZGVm"))
         == "1 CERTIFICATE abcdef\n");
   CHECK(shown_blocks("\xEF\xBB\xBF" + certificate_pem) == "1 CERTIFICATE abcdef\n");
-  std::string wide = "\xFF\xFE";
-  for (const char c : certificate_pem)
-    wide += std::string{c, '\0'};
-  CHECK(shown_blocks(wide) == "1 CERTIFICATE abcdef\n");
 }
 
 TEST_CASE("pem: broken blocks are told apart, and hurt no other", "[reactor]") {

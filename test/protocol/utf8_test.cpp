@@ -30,23 +30,23 @@ TEST_CASE("utf8: a file is read as its editor saved it", "[protocol]") {
   CHECK(*utf8_of_file("\xEF\xBB\xBF" + text) == text);
   for (const bool big : {false, true}) {
     CHECK(*utf8_of_file(utf16(u"\uFEFF" + wide, big)) == text);
-    CHECK(*utf8_of_file(utf16(wide, big)) == text);
+    CHECK(*utf8_of_file(utf16(u"\uFEFF\u20AC\u20AC", big)) == "\xE2\x82\xAC\xE2\x82\xAC");
+    CHECK(utf8_of_file(utf16(wide, big)).error().context.contains("without a byte order mark"));
   }
   CHECK(utf8_of_file("")->empty());
   CHECK(*utf8_of_file("\xF6 latin") == "\xF6 latin");
 }
 
 TEST_CASE("utf8: what is no text in any known encoding is named", "[protocol]") {
-  CHECK(utf8_of_file("\xFF\xFE\0\0a\0\0\0"s).error().context
-        == "encoded as UTF-32: save it as UTF-8");
+  CHECK(utf8_of_file("\xFF\xFE\0\0a\0\0\0"s).error().context.contains("UTF-32"));
   CHECK(utf8_of_file("\xFF\xFE"
                      "a"s)
             .error()
             .context
-        == "broken UTF-16 at byte 1: save it as UTF-8");
+        == "broken UTF-16 at byte 2: save it as UTF-8");
   for (const char16_t half : {char16_t{0xD800}, char16_t{0xDC00}})
     CHECK(utf8_of_file(utf16(u"\uFEFFab"s + half + u"c", false)).error().context
-          == "broken UTF-16 at byte 4: save it as UTF-8");
+          == "broken UTF-16 at byte 6: save it as UTF-8");
 }
 
 TEST_CASE("utf8: a message shows what cannot be seen", "[protocol]") {

@@ -39,16 +39,17 @@ class Files(TlsCase):
         return self.start("-c", self.saved("started.conf", content), *more)
 
     def test_encodings(self) -> None:
-        for content in LOGIN.encode("utf-8-sig"), LOGIN.encode("utf-16"), LOGIN.encode("utf-16-be"):
+        for content in LOGIN.encode("utf-8-sig"), LOGIN.encode("utf-16"), ("\ufeff" + LOGIN).encode("utf-16-be"):
             with self.subTest(content[:8]):
                 server = self.start_with(content)
                 self.client(server, user="alice", **{"pass": "sEcret1"})
                 stranger = self.raw(server)
                 stranger.read_info()
                 stranger.send_quietly("CONNECT {}\r\n").expect_closed(VIOLATION)
-        code, said = self.check(LOGIN.encode("utf-32"))
-        self.assertEqual(code, 1)
-        self.assertRegex(said, r"checked\.conf: .*UTF-32")
+        for encoding in "utf-32", "utf-16-le", "utf-16-be":
+            code, said = self.check(LOGIN.encode(encoding))
+            self.assertEqual(code, 1)
+            self.assertRegex(said, r"checked\.conf: .*UTF-32 and UTF-16 without a byte order mark.*save it as UTF-8")
 
     def test_operator_file_with_a_byte_order_mark(self) -> None:
         first, rest = Operator().config().split("\n", 1)
