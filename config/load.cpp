@@ -2,7 +2,6 @@
 
 #include "config/doubts.hpp"
 #include "config/duration.hpp"
-#include "config/json.hpp"
 #include "config/load_context.hpp"
 #include "config/option_paths.hpp"
 #include "protocol/auth/nkey.hpp"

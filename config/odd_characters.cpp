@@ -4,6 +4,7 @@
 #include "protocol/utf8.hpp"
 
 #include <algorithm>
+#include <format>
 #include <iterator>
 
 namespace troupe::config {
@@ -50,13 +51,6 @@ const char* name_of(char32_t rune, odd which) {
   return nullptr;
 }
 
-std::string hex_of(char32_t value, int digits) {
-  std::string out;
-  for (int shift = 4 * (digits - 1); shift >= 0; shift -= 4)
-    out += "0123456789ABCDEF"[(value >> shift) & 0xF];
-  return out;
-}
-
 } // namespace
 
 std::optional<std::string> find_odd_character(std::string_view text, odd which) {
@@ -66,11 +60,11 @@ std::optional<std::string> find_odd_character(std::string_view text, odd which) 
   while (!text.empty()) {
     const decoded_rune r = decode_rune(text);
     if (!r.valid)
-      return "a byte that is no UTF-8 (\\x" + hex_of(static_cast<unsigned char>(text.front()), 2)
-             + ")";
+      return std::format("a byte that is no UTF-8 (\\x{:02X})",
+                         static_cast<unsigned char>(text.front()));
     const bool joins = may_join && (r.rune == non_joiner || r.rune == joiner);
     const char* name = joins ? nullptr : name_of(r.rune, which);
-    if (name) return std::string(name) + " (U+" + hex_of(r.rune, r.rune > 0xFFFF ? 5 : 4) + ")";
+    if (name) return std::format("{} (U+{:04X})", name, uint32_t{r.rune});
     may_join = r.rune >= first_joined;
     text.remove_prefix(r.bytes);
   }

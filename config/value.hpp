@@ -73,4 +73,10 @@ const char* type_name(const value& v);
 /// may hold anything, passwords too.
 std::string show(const value& v);
 
+/// Writes compact JSON with sorted keys, byte for byte as Go's encoder does.
+std::string to_json(const value& v);
+
+/// Returns "sha256:<hex>" over the JSON of a parsed file: the `config_digest` of /varz and `-t`.
+std::string digest(const value& root);
+
 } // namespace troupe::config

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "protocol/base64.hpp"
+#include "protocol/hex.hpp"
 #include "protocol/s3/refusals.hpp"
 #include "protocol/text.hpp"
 
@@ -48,12 +49,7 @@ std::string digest_by(const EVP_MD* algorithm, std::string_view bytes) {
   return {digest.begin(), digest.begin() + size};
 }
 
-std::string sha256_text(std::string_view bytes) {
-  std::string text;
-  for (const char c : digest_by(EVP_sha256(), bytes))
-    text += std::format("{:02x}", static_cast<unsigned char>(c));
-  return text;
-}
+std::string sha256_text(std::string_view bytes) { return hex_text(digest_by(EVP_sha256(), bytes)); }
 
 /// A web server in the store's place may answer 200 to anything.
 error not_from_s3() {

@@ -11,26 +11,17 @@
 #include <array>
 #include <memory>
 
+#include "protocol/hex.hpp"
+
 namespace troupe {
 
 namespace {
-
-std::string hex_of(const unsigned char* data, size_t size) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  out.reserve(size * 2);
-  for (size_t i = 0; i < size; ++i) {
-    out += digits[data[i] >> 4];
-    out += digits[data[i] & 15];
-  }
-  return out;
-}
 
 std::string sha256_hex(const unsigned char* data, size_t size) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
   unsigned int length = 0;
   if (EVP_Digest(data, size, digest.data(), &length, EVP_sha256(), nullptr) != 1) return {};
-  return hex_of(digest.data(), length);
+  return hex_text(std::string(digest.begin(), digest.begin() + length));
 }
 
 bool is_text(int tag) {
@@ -150,7 +141,7 @@ std::string certificate_sha256(X509* cert) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
   unsigned int length = 0;
   if (X509_digest(cert, EVP_sha256(), digest.data(), &length) != 1) return {};
-  return hex_of(digest.data(), length);
+  return hex_text(std::string(digest.begin(), digest.begin() + length));
 }
 
 std::string subject_text(X509* cert) { return full_subject_text(subject_of(cert)); }

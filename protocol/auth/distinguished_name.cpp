@@ -1,5 +1,6 @@
 #include "protocol/auth/distinguished_name.hpp"
 
+#include "protocol/hex.hpp"
 #include "protocol/text.hpp"
 
 #include <algorithm>
@@ -159,7 +160,6 @@ std::string escaped(std::string_view value) {
 std::string der_text(const subject_attribute& a) {
   constexpr unsigned char utf8 = 12, printable = 19;
   constexpr std::string_view marks = "'()+,-./ :=?";
-  static constexpr char digits[] = "0123456789abcdef";
   const bool plain = std::all_of(a.value.begin(), a.value.end(), [&](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
            || marks.find(c) != std::string_view::npos;
@@ -174,12 +174,7 @@ std::string der_text(const subject_attribute& a) {
     der += static_cast<char>(0x80 | length.size());
     der += length;
   }
-  std::string out = "#";
-  for (const char c : der + a.value) {
-    out += digits[static_cast<unsigned char>(c) >> 4];
-    out += digits[static_cast<unsigned char>(c) & 15];
-  }
-  return out;
+  return "#" + hex_text(der + a.value);
 }
 
 void append_known(const certificate_subject& subject, const known_attribute& kind,

@@ -1,6 +1,7 @@
 #include "protocol/client/go_quote.hpp"
 
 #include <algorithm>
+#include <format>
 
 #include "protocol/client/escape.hpp"
 #include "protocol/client/go_printable.hpp"
@@ -8,13 +9,6 @@
 
 namespace troupe {
 namespace {
-
-constexpr std::string_view hex = "0123456789abcdef";
-
-void append_hex(std::string& out, char32_t value, int digits) {
-  for (int shift = 4 * (digits - 1); shift >= 0; shift -= 4)
-    out += hex[(value >> shift) & 0xF];
-}
 
 void append_escaped(std::string& out, char32_t rune) {
   switch (rune) {
@@ -48,16 +42,10 @@ void append_escaped(std::string& out, char32_t rune) {
   default:
     break;
   }
-  if (rune < ' ' || rune == 0x7F) {
-    out += "\\x";
-    append_hex(out, rune, 2);
-  } else if (rune < 0x10000) {
-    out += "\\u";
-    append_hex(out, rune, 4);
-  } else {
-    out += "\\U";
-    append_hex(out, rune, 8);
-  }
+  const uint32_t number = rune;
+  if (rune < ' ' || rune == 0x7F) out += std::format("\\x{:02x}", number);
+  else if (rune < 0x10000) out += std::format("\\u{:04x}", number);
+  else out += std::format("\\U{:08x}", number);
 }
 
 } // namespace
@@ -77,8 +65,7 @@ void append_printable(std::string& out, std::string_view text, std::string_view 
   while (!text.empty()) {
     const decoded_rune r = decode_rune(text);
     if (!r.valid) {
-      out += "\\x";
-      append_hex(out, static_cast<unsigned char>(text.front()), 2);
+      out += std::format("\\x{:02x}", static_cast<unsigned char>(text.front()));
     } else if (!is_go_printable(r.rune) || (r.bytes == 1 && also.find(text.front()) != also.npos)) {
       append_escaped(out, r.rune);
     } else {

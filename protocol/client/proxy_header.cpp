@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 #include <cstdio>
+#include <format>
 #include <vector>
 
 #include "protocol/client/go_quote.hpp"
@@ -30,11 +31,7 @@ unsigned big_endian(std::string_view s, size_t at) {
   return unsigned{octet(s, at)} << 8 | octet(s, at + 1);
 }
 
-std::string hex_byte(uint8_t v) {
-  char text[8];
-  std::snprintf(text, sizeof text, "0x%02x", v);
-  return text;
-}
+std::string hex_byte(uint8_t v) { return std::format("0x{:02x}", v); }
 
 std::vector<std::string_view> fields_of(std::string_view line) {
   std::vector<std::string_view> out;

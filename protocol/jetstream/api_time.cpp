@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <format>
 #include <limits>
 
 #include "protocol/decimal.hpp"
@@ -16,14 +17,11 @@ constexpr size_t max_time_excerpt = 256;
 
 /// As Go's package time quotes what it could not read.
 std::string quoted_time(std::string_view text) {
-  constexpr std::string_view hex = "0123456789abcdef";
   std::string out = "\"";
   for (const char c : text.substr(0, max_time_excerpt)) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte < ' ' || byte >= 0x80) {
-      out += "\\x";
-      out += hex[byte >> 4];
-      out += hex[byte & 0xF];
+      out += std::format("\\x{:02x}", byte);
     } else {
       if (c == '"' || c == '\\') out += '\\';
       out += c;

@@ -1,6 +1,7 @@
 #include "protocol/json/syntax.hpp"
 
 #include <algorithm>
+#include <format>
 
 #include "protocol/ascii_run.hpp"
 #include "protocol/utf8.hpp"
@@ -16,12 +17,6 @@ constexpr bool is_json_hex(char c) {
   return is_json_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
 }
 
-void append_hex_byte(std::string& out, unsigned char c) {
-  constexpr std::string_view hex = "0123456789abcdef";
-  out += hex[c >> 4];
-  out += hex[c & 0xF];
-}
-
 /// A control character as Go escapes it.
 void append_control(std::string& out, char c) {
   constexpr std::string_view controls = "\a\b\t\n\v\f\r";
@@ -31,8 +26,7 @@ void append_control(std::string& out, char c) {
   if (at != std::string_view::npos) {
     out += letters[at];
   } else {
-    out += 'x';
-    append_hex_byte(out, static_cast<unsigned char>(c));
+    out += std::format("x{:02x}", static_cast<unsigned char>(c));
   }
 }
 
@@ -49,8 +43,7 @@ std::string quoted_byte(char c) {
   } else if (byte < 0x80) {
     out += c;
   } else if (byte <= 0xA0 || byte == soft_hyphen) {
-    out += "\\u00";
-    append_hex_byte(out, byte);
+    out += std::format("\\u00{:02x}", byte);
   } else {
     append_rune(out, byte);
   }
@@ -292,8 +285,7 @@ std::string quoted_excerpt(std::string_view text) {
     const decoded_rune r = decode_rune(text);
     const char c = text.front();
     if (!r.valid) {
-      out += "\\x";
-      append_hex_byte(out, static_cast<unsigned char>(c));
+      out += std::format("\\x{:02x}", static_cast<unsigned char>(c));
     } else if (r.rune < ' ' || r.rune == 0x7F) {
       append_control(out, c);
     } else {

@@ -20,10 +20,10 @@ constexpr bool is_plain(unsigned char c) {
 }
 
 void append_u_escape(std::string& out, char32_t rune) {
-  constexpr std::string_view hex = "0123456789abcdef";
-  out += "\\u";
-  for (int shift = 12; shift >= 0; shift -= 4)
-    out += hex[(rune >> shift) & 0xF];
+  // Each wildcard `>` comes here, so without std::format. The leading 1 keeps the zeros.
+  std::array<char, 5> digits{};
+  std::to_chars(digits.data(), digits.data() + digits.size(), 0x10000U | rune, 16);
+  out.append("\\u").append(digits.data() + 1, 4);
 }
 
 void append_ascii_escape(std::string& out, char c) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <format>
 #include <optional>
 
 #include "protocol/url.hpp"
@@ -194,20 +195,7 @@ bool http_request::has_token(std::string_view name, std::string_view token) cons
 }
 
 std::string http_date(std::chrono::sys_seconds now) {
-  using namespace std::chrono;
-  constexpr const char* days[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr const char* months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                    "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const auto day = floor<std::chrono::days>(now);
-  const year_month_day date{day};
-  const hh_mm_ss time{now - day};
-  char text[40];
-  const int n = std::snprintf(
-    text, sizeof text, "%s, %02u %s %04d %02d:%02d:%02d GMT", days[weekday{day}.c_encoding()],
-    static_cast<unsigned>(date.day()), months[static_cast<unsigned>(date.month()) - 1],
-    static_cast<int>(date.year()), static_cast<int>(time.hours().count()),
-    static_cast<int>(time.minutes().count()), static_cast<int>(time.seconds().count()));
-  return {text, static_cast<size_t>(n)};
+  return std::format("{:%a, %d %b %Y %T} GMT", now);
 }
 
 bool complete_head(std::string_view target, http_request& head) {

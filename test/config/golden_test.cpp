@@ -8,7 +8,6 @@
 //   --- env NAME=VALUE (any number)
 //   --- expect
 //   the tree as JSON, or the problems, one a line
-#include "config/json.hpp"
 #include "config/load.hpp"
 #include "test/catch.hpp"
 #include "test/data_path.hpp"

@@ -1,4 +1,3 @@
-#include "config/json.hpp"
 #include "config/parser.hpp"
 #include "test/catch.hpp"
 

@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "config/json.hpp"
 #include "config/load.hpp"
 #include "config/option_table.hpp"
 #include "protocol/auth/nkey.hpp"

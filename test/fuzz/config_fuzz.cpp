@@ -1,6 +1,5 @@
 // Any text: parsing and loading never crash, hang or throw; a syntax error stands inside the text;
 // and a file that parses has a digest that does not depend on being parsed again.
-#include "config/json.hpp"
 #include "config/load.hpp"
 #include "protocol/utf8.hpp"
 
