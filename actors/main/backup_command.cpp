@@ -2,8 +2,6 @@
 
 #include <sodium.h>
 
-#include <cerrno>
-#include <cstdio>
 #include <ctime>
 #include <filesystem>
 
@@ -13,8 +11,6 @@
 #include "actors/main/command_socket.hpp"
 #include "actors/node/node.hpp"
 #include "config/read_file.hpp"
-#include "protocol/rollback.hpp"
-#include "protocol/system_error.hpp"
 #include "storage/backup/backup_key.hpp"
 #include "storage/backup/backup_stamp.hpp"
 #include "storage/files/posix_file_system.hpp"

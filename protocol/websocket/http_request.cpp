@@ -1,7 +1,6 @@
 #include "protocol/websocket/http_request.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <cstdlib>
 #include <format>
 #include <optional>

@@ -1,5 +1,4 @@
 // TTLs, schedules, counters and batches under virtual time and across crashes.
-#include <filesystem>
 #include <string>
 
 #include "test/actors/stream_fixture.hpp"

@@ -66,6 +66,17 @@ class Files(TlsCase):
         server = self.start(config=tls(f'ca_file: "{bundle}"', "verify: true"))
         self.secure(server, client_context(CA, CLIENT))
 
+    def test_pem_files_in_utf16_name_the_cause(self) -> None:
+        good = {"cert_file": SERVER.cert_file, "key_file": SERVER.key_file, "ca_file": CA.cert_file}
+        for option, path in good.items():
+            for encoding in "utf-16", "utf-16-le", "utf-16-be":
+                with self.subTest(option=option, encoding=encoding), open(path, encoding="utf-8") as f:
+                    files = good | {option: self.saved("wide.pem", f.read().encode(encoding))}
+                    code, said = self.check("tls {\n" + "".join(f'{name}: "{file}"\n' for name, file in files.items()) + "}\n")
+                    self.assertEqual(code, 1)
+                    self.assertIn("wide.pem", said)
+                    self.assertIn("it is UTF-16 or UTF-32: save it as UTF-8", said)
+
     def test_certificate_signed_with_sha1(self) -> None:
         """Clients decide whether they trust it."""
         old = CA.path("old.pem")
