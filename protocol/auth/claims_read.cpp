@@ -1,253 +1,223 @@
 #include "protocol/auth/claims_read.hpp"
 
 #include <algorithm>
+#include <array>
 #include <concepts>
+#include <ranges>
 
 #include "protocol/json/fields.hpp"
 
+// The overloads of read_json are static and not in an unnamed namespace, where the templates of
+// fields.hpp would not find them.
 namespace troupe {
-namespace {
 
 using simdjson::dom::element;
 
-// Reading a value never touches `out` for null and is false for a wrong type.
+/// The table of a struct's members. Each table follows those of the structs that it contains.
+template <class T>
+constexpr bool claim_fields = false;
 
 template <class T>
-bool read(const element& v, T& out) {
-  return read_json(v, out);
-}
-// read_json stops at the largest signed number.
-bool read(const element& v, uint64_t& out) { return v.get(out) == simdjson::SUCCESS; }
+concept claim_struct = std::ranges::range<decltype(claim_fields<T>)>;
 
-// What is inside what, so that take() finds them all.
-using signing_key_map = decltype(account_claims::signing_keys);
-bool read(const element& v, claim_permission& out);
-bool read(const element& v, claim_permissions& out);
-bool read(const element& v, std::optional<claim_responses>& out);
-bool read(const element& v, std::vector<claim_time_range>& out);
-bool read(const element& v, user_permission_limits& out);
-bool read(const element& v, revocation_list& out);
-bool read(const element& v, claim_export_kind& out);
-bool read(const element& v, std::optional<claim_latency>& out);
-bool read(const element& v, std::vector<claim_export>& out);
-bool read(const element& v, std::vector<claim_import>& out);
-bool read(const element& v, std::map<std::string, claim_jetstream_limits>& out);
-bool read(const element& v, account_claim_limits& out);
-bool read(const element& v, std::vector<claim_mapping>& out);
-bool read(const element& v, signing_key_map& out);
-bool read(const element& v, external_authorization& out);
-bool read(const element& v, std::optional<claim_trace>& out);
-bool read(const element& v, authorization_request_claims::server_id& out);
-bool read(const element& v, authorization_request_claims::client_information& out);
-bool read(const element& v, authorization_request_claims::connect_options& out);
-bool read(const element& v, std::optional<authorization_request_claims::client_tls>& out);
-bool read(const element& v, std::vector<claim_strings>& out);
-
-/// field(name, value) -> bool for every member that is not null.
-template <class F>
-bool each_member(const element& v, F&& field) {
+/// Calls `read(name, value)` for each member that is not null, until one returns false.
+static bool each_member(const element& v, const auto& read) {
   simdjson::dom::object object;
   if (v.get(object) != simdjson::SUCCESS) return false;
-  for (const auto& [name, value] : object) {
-    if (!value.is_null() && !field(name, value)) return false;
-  }
+  for (const auto& [name, value] : object)
+    if (!value.is_null() && !read(name, value)) return false;
   return true;
 }
 
-template <class T, class R>
-bool read_list(const element& v, std::vector<T>& out, R&& read_one) {
-  simdjson::dom::array items;
-  if (v.get(items) != simdjson::SUCCESS) return false;
-  out.clear();
-  for (const element item : items) {
-    out.emplace_back();
-    if (!item.is_null() && !read_one(item, out.back())) return false;
-  }
-  return true;
-}
-
-/// One member of a JSON object and where it goes. Names are tried in order.
+/// Reads a member into `out`, or into the struct that Go embeds there.
 template <class T>
-struct slot {
-  std::string_view name;
-  T& out;
-};
-template <class T>
-slot(std::string_view, T&) -> slot<T>;
-
-/// True if the member is unknown or was read.
-template <class... T>
-bool take(std::string_view name, const element& v, slot<T>... slots) {
+static bool read_claim_member(std::string_view name, const element& v, T& out) {
   bool fine = true;
-  (void)((same_field_name(name, slots.name) ? (fine = read(v, slots.out), true) : false) || ...);
-  return fine;
+  if constexpr (std::same_as<T, user_claims>) fine = read_claim_member(name, v, out.limits);
+  if constexpr (std::same_as<T, user_permission_limits>)
+    fine = read_claim_member(name, v, out.permissions);
+  if constexpr (std::same_as<T, account_claim_limits>)
+    fine = read_claim_member(name, v, out.jetstream);
+  return fine && read_json_member(name, v, claim_fields<T>, out);
 }
 
-bool read(const element& v, claim_permission& out) {
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"allow", out.allow}, slot{"deny", out.deny});
-  });
+template <claim_struct T>
+static bool read_json(const element& v, T& out) {
+  return each_member(v,
+                     [&](auto name, const element& x) { return read_claim_member(name, x, out); });
 }
 
-bool read(const element& v, std::optional<claim_responses>& out) {
-  if (!out) out.emplace();
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"max", out->max}, slot{"ttl", out->ttl_ns});
-  });
-}
-
-bool read_permissions(std::string_view n, const element& x, claim_permissions& out) {
-  return take(n, x, slot{"pub", out.publish}, slot{"sub", out.subscribe},
-              slot{"resp", out.responses});
-}
-
-bool read(const element& v, claim_permissions& out) {
+template <class Value, class Less>
+static bool read_claim_map(const element& v, std::map<std::string, Value, Less>& out) {
   return each_member(
-      v, [&](std::string_view n, const element& x) { return read_permissions(n, x, out); });
+      v, [&](auto name, const element& x) { return read_json(x, out[std::string(name)] = {}); });
 }
 
-bool read(const element& v, std::vector<claim_time_range>& out) {
-  return read_list(v, out, [](const element& item, claim_time_range& r) {
-    return each_member(item, [&](std::string_view n, const element& x) {
-      return take(n, x, slot{"start", r.start}, slot{"end", r.end});
-    });
-  });
+static bool read_revocations(const element& v, auto& out) {
+  return read_claim_map(v, out.revocations);
 }
+static bool read_tiers(const element& v, auto& out) {
+  return read_claim_map(v, out.jetstream_tiers);
+}
+
+// Users.
 
 /// CIDRs are a list, or a text with commas.
-bool read_sources(const element& v, claim_strings& out) {
+static bool read_sources(const element& v, user_permission_limits& out) {
   std::string text;
-  if (!read(v, text)) return read(v, out);
-  out.clear();
-  for (size_t start = 0; start <= text.size();) {
-    const size_t comma = std::min(text.find(',', start), text.size());
-    std::string one = text.substr(start, comma - start);
-    std::erase_if(one, [](char c) { return c == ' ' || c == '\t'; });
-    if (!one.empty()) out.push_back(std::move(one));
-    start = comma + 1;
-  }
+  if (!read_json(v, text)) return read_json(v, out.sources);
+  std::erase_if(text, [](char c) { return c == ' ' || c == '\t'; });
+  out.sources.clear();
+  for (const auto one : std::views::split(text, ','))
+    if (!one.empty()) out.sources.emplace_back(std::string_view(one));
   return true;
 }
 
-bool read_limits(std::string_view n, const element& x, user_permission_limits& out) {
-  if (same_field_name(n, "src")) return read_sources(x, out.sources);
-  return read_permissions(n, x, out.permissions)
-         && take(n, x, slot{"times", out.times}, slot{"times_location", out.locale},
-                 slot{"subs", out.subscriptions}, slot{"data", out.data},
-                 slot{"payload", out.payload}, slot{"bearer_token", out.bearer},
-                 slot{"proxy_required", out.proxy_required},
-                 slot{"allowed_connection_types", out.allowed_connection_types});
-}
+template <>
+constexpr auto claim_fields<claims_data> = std::array{
+    json_input<&claims_data::audience>("aud"),   json_input<&claims_data::expires>("exp"),
+    json_input<&claims_data::id>("jti"),         json_input<&claims_data::issued_at>("iat"),
+    json_input<&claims_data::issuer>("iss"),     json_input<&claims_data::name>("name"),
+    json_input<&claims_data::not_before>("nbf"), json_input<&claims_data::subject>("sub")};
+template <>
+constexpr auto claim_fields<claim_permission> = std::array{
+    json_input<&claim_permission::allow>("allow"), json_input<&claim_permission::deny>("deny")};
+template <>
+constexpr auto claim_fields<claim_responses> = std::array{
+    json_input<&claim_responses::max>("max"), json_input<&claim_responses::ttl_ns>("ttl")};
+template <>
+constexpr auto claim_fields<claim_permissions> =
+    std::array{json_input<&claim_permissions::publish>("pub"),
+               json_input<&claim_permissions::subscribe>("sub"),
+               json_input<&claim_permissions::responses>("resp")};
+template <>
+constexpr auto claim_fields<claim_time_range> = std::array{
+    json_input<&claim_time_range::start>("start"), json_input<&claim_time_range::end>("end")};
+template <>
+constexpr auto claim_fields<user_permission_limits> = std::array{
+    json_field<user_permission_limits>{"src", read_sources, nullptr},
+    json_input<&user_permission_limits::times>("times"),
+    json_input<&user_permission_limits::locale>("times_location"),
+    json_input<&user_permission_limits::subscriptions>("subs"),
+    json_input<&user_permission_limits::data>("data"),
+    json_input<&user_permission_limits::payload>("payload"),
+    json_input<&user_permission_limits::bearer>("bearer_token"),
+    json_input<&user_permission_limits::proxy_required>("proxy_required"),
+    json_input<&user_permission_limits::allowed_connection_types>("allowed_connection_types")};
+template <>
+constexpr auto claim_fields<user_claims> =
+    std::array{json_input<&user_claims::issuer_account>("issuer_account"),
+               json_input<&user_claims::tags>("tags"), json_input<&user_claims::version>("version"),
+               json_input<&user_claims::public_key>("public_key")};
 
-bool read(const element& v, user_permission_limits& out) {
-  return each_member(v,
-                     [&](std::string_view n, const element& x) { return read_limits(n, x, out); });
-}
+// Accounts.
 
-bool read(const element& v, revocation_list& out) {
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return read(x, out[std::string(n)]);
-  });
-}
-
-bool read(const element& v, claim_export_kind& out) {
+static bool read_json(const element& v, claim_export_kind& out) {
   std::string text;
-  if (!read(v, text)) return false;
-  if (text != "stream" && text != "service") return false;
+  if (!read_json(v, text) || (text != "stream" && text != "service")) return false;
   out = text == "stream" ? claim_export_kind::stream : claim_export_kind::service;
   return true;
 }
 
-bool read(const element& v, std::optional<claim_latency>& out) {
-  if (!out) out.emplace();
-  return each_member(v, [&](std::string_view n, const element& x) {
-    if (!same_field_name(n, "sampling")) return take(n, x, slot{"results", out->results});
-    std::string_view text;
-    if (x.get(text) != simdjson::SUCCESS) return read(x, out->sampling);
-    out->sampling = 0;
-    return same_field_name(text, "headers");
-  });
+static bool read_sampling(const element& v, claim_latency& out) {
+  std::string text;
+  if (!read_json(v, text)) return read_json(v, out.sampling);
+  out.sampling = 0;
+  return same_field_name(text, "headers");
 }
 
-bool read(const element& v, std::vector<claim_export>& out) {
-  return read_list(v, out, [](const element& item, claim_export& e) {
-    return each_member(item, [&](std::string_view n, const element& x) {
-      return take(n, x, slot{"name", e.name}, slot{"subject", e.subject}, slot{"type", e.kind},
-                  slot{"token_req", e.token_required}, slot{"revocations", e.revocations},
-                  slot{"response_type", e.response_type},
-                  slot{"response_threshold", e.response_threshold_ns},
-                  slot{"service_latency", e.latency},
-                  slot{"account_token_position", e.account_token_position},
-                  slot{"advertise", e.advertise}, slot{"allow_trace", e.allow_trace},
-                  slot{"description", e.description}, slot{"info_url", e.info_url});
-    });
-  });
-}
+template <>
+constexpr auto claim_fields<claim_latency> =
+    std::array{json_field<claim_latency>{"sampling", read_sampling, nullptr},
+               json_input<&claim_latency::results>("results")};
+template <>
+constexpr auto claim_fields<claim_export> =
+    std::array{json_input<&claim_export::name>("name"),
+               json_input<&claim_export::subject>("subject"),
+               json_input<&claim_export::kind>("type"),
+               json_input<&claim_export::token_required>("token_req"),
+               json_field<claim_export>{"revocations", read_revocations, nullptr},
+               json_input<&claim_export::response_type>("response_type"),
+               json_input<&claim_export::response_threshold_ns>("response_threshold"),
+               json_input<&claim_export::latency>("service_latency"),
+               json_input<&claim_export::account_token_position>("account_token_position"),
+               json_input<&claim_export::advertise>("advertise"),
+               json_input<&claim_export::allow_trace>("allow_trace"),
+               json_input<&claim_export::description>("description"),
+               json_input<&claim_export::info_url>("info_url")};
+template <>
+constexpr auto claim_fields<claim_import> =
+    std::array{json_input<&claim_import::name>("name"),
+               json_input<&claim_import::subject>("subject"),
+               json_input<&claim_import::account>("account"),
+               json_input<&claim_import::token>("token"),
+               json_input<&claim_import::to>("to"),
+               json_input<&claim_import::local_subject>("local_subject"),
+               json_input<&claim_import::kind>("type"),
+               json_input<&claim_import::share>("share"),
+               json_input<&claim_import::allow_trace>("allow_trace")};
+template <>
+constexpr auto claim_fields<claim_jetstream_limits> =
+    std::array{json_input<&claim_jetstream_limits::memory_storage>("mem_storage"),
+               json_input<&claim_jetstream_limits::disk_storage>("disk_storage"),
+               json_input<&claim_jetstream_limits::streams>("streams"),
+               json_input<&claim_jetstream_limits::consumers>("consumer"),
+               json_input<&claim_jetstream_limits::max_ack_pending>("max_ack_pending"),
+               json_input<&claim_jetstream_limits::memory_max_stream_bytes>("mem_max_stream_bytes"),
+               json_input<&claim_jetstream_limits::disk_max_stream_bytes>("disk_max_stream_bytes"),
+               json_input<&claim_jetstream_limits::max_bytes_required>("max_bytes_required")};
+template <>
+constexpr auto claim_fields<account_claim_limits> =
+    std::array{json_input<&account_claim_limits::subscriptions>("subs"),
+               json_input<&account_claim_limits::data>("data"),
+               json_input<&account_claim_limits::payload>("payload"),
+               json_input<&account_claim_limits::imports>("imports"),
+               json_input<&account_claim_limits::exports>("exports"),
+               json_input<&account_claim_limits::wildcard_exports>("wildcards"),
+               json_input<&account_claim_limits::disallow_bearer>("disallow_bearer"),
+               json_input<&account_claim_limits::connections>("conn"),
+               json_input<&account_claim_limits::leafnodes>("leaf"),
+               json_field<account_claim_limits>{"tiered_limits", read_tiers, nullptr}};
+template <>
+constexpr auto claim_fields<claim_mapping_destination> =
+    std::array{json_input<&claim_mapping_destination::subject>("subject"),
+               json_input<&claim_mapping_destination::weight>("weight"),
+               json_input<&claim_mapping_destination::cluster>("cluster")};
+template <>
+constexpr auto claim_fields<user_scope> =
+    std::array{json_input<&user_scope::key>("key"), json_input<&user_scope::role>("role"),
+               json_input<&user_scope::limits>("template"),
+               json_input<&user_scope::description>("description")};
+template <>
+constexpr auto claim_fields<external_authorization> =
+    std::array{json_input<&external_authorization::auth_users>("auth_users"),
+               json_input<&external_authorization::allowed_accounts>("allowed_accounts"),
+               json_input<&external_authorization::xkey>("xkey")};
+template <>
+constexpr auto claim_fields<claim_trace> = std::array{
+    json_input<&claim_trace::destination>("dest"), json_input<&claim_trace::sampling>("sampling")};
 
-bool read(const element& v, std::vector<claim_import>& out) {
-  return read_list(v, out, [](const element& item, claim_import& i) {
-    return each_member(item, [&](std::string_view n, const element& x) {
-      return take(n, x, slot{"name", i.name}, slot{"subject", i.subject},
-                  slot{"account", i.account}, slot{"token", i.token}, slot{"to", i.to},
-                  slot{"local_subject", i.local_subject}, slot{"type", i.kind},
-                  slot{"share", i.share}, slot{"allow_trace", i.allow_trace});
-    });
-  });
-}
-
-bool read_jetstream(std::string_view n, const element& x, claim_jetstream_limits& out) {
-  return take(n, x, slot{"mem_storage", out.memory_storage},
-              slot{"disk_storage", out.disk_storage}, slot{"streams", out.streams},
-              slot{"consumer", out.consumers}, slot{"max_ack_pending", out.max_ack_pending},
-              slot{"mem_max_stream_bytes", out.memory_max_stream_bytes},
-              slot{"disk_max_stream_bytes", out.disk_max_stream_bytes},
-              slot{"max_bytes_required", out.max_bytes_required});
-}
-
-bool read(const element& v, std::map<std::string, claim_jetstream_limits>& out) {
-  return each_member(v, [&](std::string_view tier, const element& item) {
-    auto& limits = out[std::string(tier)] = {};
-    return each_member(
-        item, [&](std::string_view n, const element& x) { return read_jetstream(n, x, limits); });
-  });
-}
-
-bool read(const element& v, account_claim_limits& out) {
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return read_jetstream(n, x, out.jetstream)
-           && take(n, x, slot{"subs", out.subscriptions}, slot{"data", out.data},
-                   slot{"payload", out.payload}, slot{"imports", out.imports},
-                   slot{"exports", out.exports}, slot{"wildcards", out.wildcard_exports},
-                   slot{"disallow_bearer", out.disallow_bearer}, slot{"conn", out.connections},
-                   slot{"leaf", out.leafnodes}, slot{"tiered_limits", out.jetstream_tiers});
-  });
-}
-
-bool read(const element& v, std::vector<claim_mapping>& out) {
-  out.clear();
-  return each_member(v, [&](std::string_view source, const element& list) {
-    auto& [from, destinations] = out.emplace_back();
+static bool read_mappings(const element& v, account_claims& out) {
+  const auto is_byte = [](int64_t weight) { return weight >= 0 && weight <= 255; };
+  out.mappings.clear();
+  return each_member(v, [&](auto source, const element& list) {
+    auto& [from, destinations] = out.mappings.emplace_back();
     from = source;
-    return read_list(list, destinations, [](const element& item, claim_mapping_destination& d) {
-      return each_member(item, [&](std::string_view n, const element& x) {
-        return take(n, x, slot{"subject", d.subject}, slot{"weight", d.weight},
-                    slot{"cluster", d.cluster});
-      }) && d.weight >= 0 && d.weight <= 255;
-    });
+    return read_json(list, destinations)
+           && std::ranges::all_of(destinations, is_byte, &claim_mapping_destination::weight);
   });
 }
 
-bool read_scope(const element& v, user_scope& out) {
+static bool read_scope(const element& v, user_scope& out) {
   std::string kind;
   out.limits.subscriptions = out.limits.data = out.limits.payload = -1;
-  const bool fine = each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"kind", kind}, slot{"key", out.key}, slot{"role", out.role},
-                slot{"template", out.limits}, slot{"description", out.description});
+  const bool fine = each_member(v, [&](auto name, const element& x) {
+    return same_field_name(name, "kind") ? read_json(x, kind) : read_claim_member(name, x, out);
   });
   return fine && kind == "user_scope";
 }
 
-bool read(const element& v, signing_key_map& out) {
+static bool read_signing_keys(const element& v, account_claims& out) {
   simdjson::dom::array items;
   if (v.get(items) != simdjson::SUCCESS) return false;
   for (const element item : items) {
@@ -256,135 +226,133 @@ bool read(const element& v, signing_key_map& out) {
     if (item.is_object()) {
       if (!read_scope(item, scope.emplace())) return false;
       key = scope->key;
-    } else if (!read(item, key)) {
+    } else if (!read_json(item, key)) {
       continue;
     }
-    if (is_ml_dsa(algorithm_of_key(key)) && out.contains(key)) return false;
-    out[key] = std::move(scope);
+    if (is_ml_dsa(algorithm_of_key(key)) && out.signing_keys.contains(key)) return false;
+    out.signing_keys[key] = std::move(scope);
   }
   return true;
 }
 
-bool read(const element& v, external_authorization& out) {
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"auth_users", out.auth_users},
-                slot{"allowed_accounts", out.allowed_accounts}, slot{"xkey", out.xkey});
-  });
+template <>
+constexpr auto claim_fields<account_claims> =
+    std::array{json_input<&account_claims::imports>("imports"),
+               json_input<&account_claims::exports>("exports"),
+               json_input<&account_claims::limits>("limits"),
+               json_field<account_claims>{"signing_keys", read_signing_keys, nullptr},
+               json_input<&account_claims::strict_signing_key_usage>("strict_signing_key_usage"),
+               json_field<account_claims>{"revocations", read_revocations, nullptr},
+               json_input<&account_claims::default_permissions>("default_permissions"),
+               json_field<account_claims>{"mappings", read_mappings, nullptr},
+               json_input<&account_claims::authorization>("authorization"),
+               json_input<&account_claims::trace>("trace"),
+               json_input<&account_claims::cluster_traffic>("cluster_traffic"),
+               json_input<&account_claims::description>("description"),
+               json_input<&account_claims::info_url>("info_url"),
+               json_input<&account_claims::tags>("tags"),
+               json_input<&account_claims::version>("version"),
+               json_input<&account_claims::public_key>("public_key")};
+
+// The other kinds.
+
+template <>
+constexpr auto claim_fields<operator_claims> =
+    std::array{json_input<&operator_claims::signing_keys>("signing_keys"),
+               json_input<&operator_claims::account_server_url>("account_server_url"),
+               json_input<&operator_claims::service_urls>("operator_service_urls"),
+               json_input<&operator_claims::system_account>("system_account"),
+               json_input<&operator_claims::assert_server_version>("assert_server_version"),
+               json_input<&operator_claims::strict_signing_key_usage>("strict_signing_key_usage"),
+               json_input<&operator_claims::tags>("tags"),
+               json_input<&operator_claims::version>("version"),
+               json_input<&operator_claims::public_key>("public_key")};
+template <>
+constexpr auto claim_fields<activation_claims> =
+    std::array{json_input<&activation_claims::import_subject>("subject"),
+               json_input<&activation_claims::kind>("kind"),
+               json_input<&activation_claims::issuer_account>("issuer_account"),
+               json_input<&activation_claims::tags>("tags"),
+               json_input<&activation_claims::version>("version")};
+template <>
+constexpr auto claim_fields<authorization_response_claims> =
+    std::array{json_input<&authorization_response_claims::jwt>("jwt"),
+               json_input<&authorization_response_claims::error>("error"),
+               json_input<&authorization_response_claims::issuer_account>("issuer_account")};
+template <>
+constexpr auto claim_fields<generic_claims> = std::array{
+    json_input<&generic_claims::kind>("type"), json_input<&generic_claims::accounts>("accounts")};
+
+using callout_server = authorization_request_claims::server_id;
+using callout_client = authorization_request_claims::client_information;
+using callout_connect = authorization_request_claims::connect_options;
+using callout_tls = authorization_request_claims::client_tls;
+
+/// read_json would stop at the largest signed number.
+static bool read_client_id(const element& v, callout_client& out) {
+  return v.get(out.id) == simdjson::SUCCESS;
 }
 
-bool read(const element& v, std::optional<claim_trace>& out) {
-  if (!out) out.emplace();
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"dest", out->destination}, slot{"sampling", out->sampling});
-  });
-}
+template <>
+constexpr auto claim_fields<callout_server> =
+    std::array{json_input<&callout_server::name>("name"),
+               json_input<&callout_server::host>("host"),
+               json_input<&callout_server::id>("id"),
+               json_input<&callout_server::version>("version"),
+               json_input<&callout_server::cluster>("cluster"),
+               json_input<&callout_server::tags>("tags"),
+               json_input<&callout_server::xkey>("xkey"),
+               json_input<&callout_server::public_key>("public_key")};
+template <>
+constexpr auto claim_fields<callout_client> =
+    std::array{json_input<&callout_client::host>("host"),
+               json_field<callout_client>{"id", read_client_id, nullptr},
+               json_input<&callout_client::user>("user"),
+               json_input<&callout_client::name>("name"),
+               json_input<&callout_client::tags>("tags"),
+               json_input<&callout_client::name_tag>("name_tag"),
+               json_input<&callout_client::kind>("kind"),
+               json_input<&callout_client::type>("type"),
+               json_input<&callout_client::mqtt_id>("mqtt_id"),
+               json_input<&callout_client::nonce>("nonce")};
+template <>
+constexpr auto claim_fields<callout_connect> =
+    std::array{json_input<&callout_connect::jwt>("jwt"),
+               json_input<&callout_connect::nkey>("nkey"),
+               json_input<&callout_connect::sig>("sig"),
+               json_input<&callout_connect::auth_token>("auth_token"),
+               json_input<&callout_connect::user>("user"),
+               json_input<&callout_connect::pass>("pass"),
+               json_input<&callout_connect::name>("name"),
+               json_input<&callout_connect::lang>("lang"),
+               json_input<&callout_connect::version>("version"),
+               json_input<&callout_connect::protocol>("protocol")};
+template <>
+constexpr auto claim_fields<callout_tls> =
+    std::array{json_input<&callout_tls::version>("version"),
+               json_input<&callout_tls::cipher>("cipher"), json_input<&callout_tls::certs>("certs"),
+               json_input<&callout_tls::verified_chains>("verified_chains")};
+template <>
+constexpr auto claim_fields<authorization_request_claims> =
+    std::array{json_input<&authorization_request_claims::server>("server_id"),
+               json_input<&authorization_request_claims::user_nkey>("user_nkey"),
+               json_input<&authorization_request_claims::client>("client_info"),
+               json_input<&authorization_request_claims::connect>("connect_opts"),
+               json_input<&authorization_request_claims::tls>("client_tls"),
+               json_input<&authorization_request_claims::request_nonce>("request_nonce")};
 
-// -- each kind's "nats" object, member by member ---------------------------------------------------
+namespace {
 
-bool read_member(std::string_view n, const element& x, user_claims& out) {
-  return read_limits(n, x, out.limits)
-         && take(n, x, slot{"issuer_account", out.issuer_account}, slot{"tags", out.tags},
-                 slot{"version", out.version}, slot{"public_key", out.public_key});
-}
-
-bool read_member(std::string_view n, const element& x, account_claims& out) {
-  return take(n, x, slot{"imports", out.imports}, slot{"exports", out.exports},
-              slot{"limits", out.limits}, slot{"signing_keys", out.signing_keys},
-              slot{"strict_signing_key_usage", out.strict_signing_key_usage},
-              slot{"revocations", out.revocations},
-              slot{"default_permissions", out.default_permissions},
-              slot{"mappings", out.mappings}, slot{"authorization", out.authorization},
-              slot{"trace", out.trace}, slot{"cluster_traffic", out.cluster_traffic},
-              slot{"description", out.description}, slot{"info_url", out.info_url},
-              slot{"tags", out.tags}, slot{"version", out.version},
-              slot{"public_key", out.public_key});
-}
-
-bool read_member(std::string_view n, const element& x, operator_claims& out) {
-  return take(n, x, slot{"signing_keys", out.signing_keys},
-              slot{"account_server_url", out.account_server_url},
-              slot{"operator_service_urls", out.service_urls},
-              slot{"system_account", out.system_account},
-              slot{"assert_server_version", out.assert_server_version},
-              slot{"strict_signing_key_usage", out.strict_signing_key_usage},
-              slot{"tags", out.tags}, slot{"version", out.version},
-              slot{"public_key", out.public_key});
-}
-
-bool read_member(std::string_view n, const element& x, activation_claims& out) {
-  return take(n, x, slot{"subject", out.import_subject}, slot{"kind", out.kind},
-              slot{"issuer_account", out.issuer_account}, slot{"tags", out.tags},
-              slot{"version", out.version});
-}
-
-bool read_member(std::string_view n, const element& x, authorization_response_claims& out) {
-  return take(n, x, slot{"jwt", out.jwt}, slot{"error", out.error},
-              slot{"issuer_account", out.issuer_account});
-}
-
-bool read(const element& v, authorization_request_claims::server_id& out) {
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"name", out.name}, slot{"host", out.host}, slot{"id", out.id},
-                slot{"version", out.version}, slot{"cluster", out.cluster}, slot{"tags", out.tags},
-                slot{"xkey", out.xkey}, slot{"public_key", out.public_key});
-  });
-}
-
-bool read(const element& v, authorization_request_claims::client_information& out) {
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"host", out.host}, slot{"id", out.id}, slot{"user", out.user},
-                slot{"name", out.name}, slot{"tags", out.tags}, slot{"name_tag", out.name_tag},
-                slot{"kind", out.kind}, slot{"type", out.type}, slot{"mqtt_id", out.mqtt_id},
-                slot{"nonce", out.nonce});
-  });
-}
-
-bool read(const element& v, authorization_request_claims::connect_options& out) {
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"jwt", out.jwt}, slot{"nkey", out.nkey}, slot{"sig", out.sig},
-                slot{"auth_token", out.auth_token}, slot{"user", out.user},
-                slot{"pass", out.pass}, slot{"name", out.name}, slot{"lang", out.lang},
-                slot{"version", out.version}, slot{"protocol", out.protocol});
-  });
-}
-
-bool read(const element& v, std::vector<claim_strings>& out) {
-  return read_list(v, out, [](const element& item, claim_strings& s) { return read(item, s); });
-}
-
-bool read(const element& v, std::optional<authorization_request_claims::client_tls>& out) {
-  if (!out) out.emplace();
-  return each_member(v, [&](std::string_view n, const element& x) {
-    return take(n, x, slot{"version", out->version}, slot{"cipher", out->cipher},
-                slot{"certs", out->certs}, slot{"verified_chains", out->verified_chains});
-  });
-}
-
-bool read_member(std::string_view n, const element& x, authorization_request_claims& out) {
-  return take(n, x, slot{"server_id", out.server}, slot{"user_nkey", out.user_nkey},
-              slot{"client_info", out.client}, slot{"connect_opts", out.connect},
-              slot{"client_tls", out.tls}, slot{"request_nonce", out.request_nonce});
-}
-
-bool read_member(std::string_view n, const element& x, generic_claims& out) {
-  if (n == "accounts") out.lists_accounts = x.is_array();
-  return take(n, x, slot{"type", out.kind}, slot{"accounts", out.accounts});
-}
-
-bool read_data(std::string_view n, const element& x, claims_data& out) {
-  return take(n, x, slot{"aud", out.audience}, slot{"exp", out.expires}, slot{"jti", out.id},
-              slot{"iat", out.issued_at}, slot{"iss", out.issuer}, slot{"name", out.name},
-              slot{"nbf", out.not_before}, slot{"sub", out.subject});
-}
-
-/// What version 1 states beside the "nats" object.
+/// Reads what version 1 states beside the "nats" object.
 template <class T>
 bool read_old(std::string_view n, const element& x, T& out) {
-  bool fine = true;
-  if constexpr (requires { out.tags; }) fine = take(n, x, slot{"tags", out.tags});
-  if constexpr (std::same_as<T, user_claims> || std::same_as<T, activation_claims>)
-    fine = fine && take(n, x, slot{"issuer_account", out.issuer_account});
-  return fine;
+  if constexpr (requires { out.tags; }) {
+    if (same_field_name(n, "tags")) return read_json(x, out.tags);
+  }
+  if constexpr (std::same_as<T, user_claims> || std::same_as<T, activation_claims>) {
+    if (same_field_name(n, "issuer_account")) return read_json(x, out.issuer_account);
+  }
+  return true;
 }
 
 struct identity {
@@ -398,9 +366,10 @@ result<identity> identify(const element& document) {
   std::string old_kind, kind;
   int64_t version = 0;
   const bool fine = each_member(document, [&](std::string_view n, const element& x) {
-    if (!same_field_name(n, "nats")) return take(n, x, slot{"type", old_kind});
+    if (!same_field_name(n, "nats")) return !same_field_name(n, "type") || read_json(x, old_kind);
     return each_member(x, [&](std::string_view m, const element& y) {
-      return take(m, y, slot{"type", kind}, slot{"version", version});
+      if (same_field_name(m, "type")) return read_json(y, kind);
+      return !same_field_name(m, "version") || read_json(y, version);
     });
   });
   if (!fine) return malformed("claim is not a JSON object of the expected form");
@@ -417,20 +386,23 @@ result<T> read_as(const element& document, int64_t version) {
   }
   const bool fine = each_member(document, [&](std::string_view n, const element& x) {
     if (!same_field_name(n, "nats"))
-      return read_data(n, x, out.data) && (!old || read_old(n, x, out));
+      return read_claim_member(n, x, out.data) && (!old || read_old(n, x, out));
     return each_member(x, [&](std::string_view m, const element& y) {
       if constexpr (std::same_as<T, activation_claims>) {
-        if (old && same_field_name(m, "type")) return read(y, out.kind);
+        if (old && same_field_name(m, "type")) return read_json(y, out.kind);
       }
-      return read_member(m, y, out);
+      if constexpr (std::same_as<T, generic_claims>) {
+        if (m == "accounts") out.lists_accounts = y.is_array();
+      }
+      return read_claim_member(m, y, out);
     });
   });
   if (!fine) return malformed("claim has a field of the wrong type");
   if constexpr (requires { out.version; }) {
     out.version = version;
     if (version != 1 && version != 2)
-      return error{errc::malformed, "library supports version 2 or less - received "
-                                        + std::to_string(version)};
+      return error{errc::malformed,
+                   "library supports version 2 or less - received " + std::to_string(version)};
   }
   return out;
 }

@@ -22,7 +22,6 @@ namespace troupe {
 /// takes part with functions of these names in its namespace.
 bool read_json(const simdjson::dom::element& value, bool& out);
 bool read_json(const simdjson::dom::element& value, std::string& out);
-bool read_json(const simdjson::dom::element& value, std::vector<std::string>& out);
 
 template <std::integral T>
   requires(!std::same_as<T, bool>)
@@ -30,6 +29,18 @@ bool read_json(const simdjson::dom::element& value, T& out) {
   int64_t n = 0;
   if (value.get(n) != simdjson::SUCCESS || !std::in_range<T>(n)) return false;
   out = static_cast<T>(n);
+  return true;
+}
+
+template <class T>
+bool read_json(const simdjson::dom::element& value, std::vector<T>& out) {
+  simdjson::dom::array items;
+  if (value.get(items) != simdjson::SUCCESS) return false;
+  out.clear();
+  for (const simdjson::dom::element item : items) {
+    out.emplace_back();
+    if (!item.is_null() && !read_json(item, out.back())) return false;
+  }
   return true;
 }
 
@@ -61,15 +72,22 @@ struct json_field {
 
 namespace detail {
 
+template <auto Member, class T>
+bool read_field(const simdjson::dom::element& value, T& out) {
+  auto& target = out.*Member;
+  if (!value.is_null()) return read_json(value, target);
+  if constexpr (requires { target.reset(); }) target.reset();
+  return true;
+}
+
+template <auto Member, class T, class Value>
+constexpr json_field<T> input_field_of(std::string_view name, Value T::*) {
+  return {name, read_field<Member, T>, nullptr};
+}
+
 template <auto Member, json_written When, class T, class Value>
 constexpr json_field<T> field_of(std::string_view name, Value T::*) {
-  return {name,
-          [](const simdjson::dom::element& value, T& out) {
-            Value& target = out.*Member;
-            if (!value.is_null()) return read_json(value, target);
-            if constexpr (requires { target.reset(); }) target.reset();
-            return true;
-          },
+  return {name, read_field<Member, T>,
           [](json_writer& w, std::string_view key, const T& from) {
             const Value& value = from.*Member;
             if (When == json_written::unless_empty && value == Value{}) return;
@@ -89,6 +107,21 @@ constexpr auto json_member(std::string_view name) {
 template <auto Member>
 constexpr auto json_member_if(std::string_view name) {
   return json_member<Member, json_written::unless_empty>(name);
+}
+
+/// ... of one in a table that is only read.
+template <auto Member>
+constexpr auto json_input(std::string_view name) {
+  return detail::input_field_of<Member>(name, Member);
+}
+
+/// Reads one member of an object into its field, if `fields` has one. False: it has the wrong type.
+template <class T, class Fields>
+bool read_json_member(std::string_view name, const simdjson::dom::element& value,
+                      const Fields& fields, T& out) {
+  for (const json_field<T>& field : fields)
+    if (same_field_name(name, field.name)) return field.read(value, out);
+  return true;
 }
 
 /// `fields` is a list of json_field<T>. Errors: `malformed`, with the reason or the field that has
