@@ -4,22 +4,122 @@
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <concepts>
+#include <ranges>
 #include <utility>
 
 #include "config/command_help.hpp"
 #include "config/duration.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/jetstream/stream_rules.hpp"
+#include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe::config {
 namespace {
 
-flag_help flag(const char* name, const char* value, const char* doc) {
-  return {"", {name}, value, doc};
+using call = operator_command;
+
+bool is_among_words(std::string_view word, std::string_view all) {
+  return std::ranges::any_of(std::views::split(all, ' '),
+                             [&](auto one) { return std::string_view(one) == word; });
+}
+
+/// Reads a whole text as a number, or returns NaN, which is in no range.
+double read_flag_number(const std::string& text) {
+  double n = 0;
+  const char* const end = text.data() + text.size();
+  const auto got = std::from_chars(text.data(), end, n);
+  return got.ec == std::errc{} && got.ptr == end ? n : std::nan("");
+}
+
+// Each `store` and each `set_` function returns what its flag expects if `text` is not that.
+
+std::string store(bool& to, const std::string&, std::string_view) {
+  to = true;
+  return {};
+}
+
+std::string store(std::string& to, const std::string& text, std::string_view value) {
+  to = text;
+  if (!text.empty()) return {};
+  return value == "<file>" ? "a file" : value == "<filter>" ? "a subject" : "a name";
+}
+
+std::string store(int64_t& to, const std::string& text, std::string_view) {
+  const double n = read_flag_number(text);
+  if (n != std::floor(n) || n < 1 || n > 1e6) return "a whole number from 1 to 1000000";
+  to = static_cast<int64_t>(n);
+  return {};
+}
+
+std::string store(std::chrono::milliseconds& to, const std::string& text, std::string_view value) {
+  const auto span = parse_duration(text);
+  const double seconds =
+      span ? std::chrono::duration<double>(*span).count() : read_flag_number(text);
+  if (value == "<duration>" && !(seconds >= 0.001 && seconds <= 24 * 3600))
+    return "a duration from 1ms to 24h, such as 90s or 5m";
+  if (value == "<seconds>" && !(seconds >= 0.01 && seconds <= 1e6))
+    return "seconds from 0.01 to 1000000, or a duration such as 500ms or 5m";
+  to = std::chrono::milliseconds(std::llround(seconds * 1000));
+  return {};
+}
+
+/// An empty text counts as one empty item.
+std::vector<std::string> comma_items(const std::string& text) {
+  if (text.empty()) return {""};
+  return std::views::split(text, ',') | std::ranges::to<std::vector<std::string>>();
+}
+
+std::string set_accepted(call& out, const std::string& text) {
+  for (const std::string& effect : comma_items(text))
+    if (!is_among_words(effect, stop_effect_words))
+      return "some of " + std::string(stop_effect_words) + ", parted by commas";
+  out.accepted += (out.accepted.empty() ? "" : ",") + text;
+  return {};
+}
+
+std::string set_sort(call& out, const std::string& text) {
+  out.sort = text;
+  return is_among_words(text, top_orders) ? "" : "one of " + std::string(top_orders);
+}
+
+std::string set_tags(call& out, const std::string& text) {
+  for (const std::string& tag : comma_items(text))
+    if (out.restore.tags.emplace_back(trim_blanks(tag)).empty()) return "tags, parted by commas";
+  return {};
+}
+
+std::string set_subjects(call& out, const std::string& text) {
+  for (const std::string& subject : comma_items(text))
+    if (!is_valid_subject(out.restore.subjects.emplace_back(trim_blanks(subject))))
+      return "subjects, parted by commas";
+  return {};
+}
+
+std::string set_new_name(call& out, const std::string& text) {
+  const size_t equals = text.rfind('=');
+  const std::string from = text.substr(0, equals), to = text.substr(equals + 1);
+  if (equals == std::string::npos || !is_asset_name(from) || !is_asset_name(to))
+    return "two names of streams as OLD=NEW";
+  return out.restore.names.emplace(from, to).second ? "" : "each stream once";
+}
+
+/// Makes the row of a flag. `target` is a `set_` function, or the member of operator_command or
+/// restore_flags that gets the value. A flag with an empty `value` takes none.
+template <class Target>
+flag_help flag(const char* name, const char* value, Target target, const char* doc) {
+  return {"", {name}, value, doc, [=](call& out, const std::string& text) {
+            if constexpr (std::invocable<Target, call&>) return store(out.*target, text, value);
+            else if constexpr (std::invocable<Target, restore_flags&>)
+              return store(out.restore.*target, text, value);
+            else return target(out, text);
+          }};
 }
 
 std::vector<subcommand> server_commands(const flag_help& json, const flag_help& timeout) {
-  const auto ca = flag("--tlscacert", "<file>", "Trust these authorities for https");
+  const auto ca =
+      flag("--tlscacert", "<file>", &call::ca_file, "Trust these authorities for https");
   const std::string address =
       "<address> is the monitoring port: a port, host:port or URL (default: 127.0.0.1:8222).\n"
       "For a login set TROUPE_MONITOR_LOGIN=user:password or TROUPE_MONITOR_TOKEN.\n";
@@ -41,10 +141,14 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
              "offline,lost: offline for one replica in files, no_quorum for two replicas, lost for "
              "one replica in memory.\n",
        {json, timeout, ca,
-        flag("--cluster", "", "Exit with the verdict on all servers of the cluster"),
-        flag("--may-stop", "", "Show instead whether a stop of the server would harm a stream"),
-        flag("--wait", "<duration>", "With --may-stop: wait this long for a yes, such as 5m"),
-        flag("--accept", "<effects>", "With --may-stop: allow these effects of every stop")},
+        flag("--cluster", "", &call::cluster,
+             "Exit with the verdict on all servers of the cluster"),
+        flag("--may-stop", "", &call::may_stop,
+             "Show instead whether a stop of the server would harm a stream"),
+        flag("--wait", "<duration>", &call::wait,
+             "With --may-stop: wait this long for a yes, such as 5m"),
+        flag("--accept", "<effects>", set_accepted,
+             "With --may-stop: allow these effects of every stop")},
        "",
        {"127.0.0.1:8222", "--may-stop --wait 5m"}},
       {"top",
@@ -52,12 +156,13 @@ std::vector<subcommand> server_commands(const flag_help& json, const flag_help& 
        "Show problems, rates and connections until interrupted",
        address + "<order> is one of: " + std::string(top_orders) + ".\n",
        {json, timeout, ca,
-        flag("--interval", "<seconds>",
+        flag("--interval", "<seconds>", &call::interval,
              "Time between two screens, or a duration such as 500ms (default: 2)"),
-        flag("--count", "<number>", "End after this many screens"),
-        flag("--sort", "<order>", "Order of the connections (default: pending)"),
-        flag("--limit", "<number>", "Rows to show (default: 20)"),
-        flag("--actors", "", "Show the busiest actors and accounts instead of connections")},
+        flag("--count", "<number>", &call::count, "End after this many screens"),
+        flag("--sort", "<order>", set_sort, "Order of the connections (default: pending)"),
+        flag("--limit", "<number>", &call::limit, "Rows to show (default: 20)"),
+        flag("--actors", "", &call::actors,
+             "Show the busiest actors and accounts instead of connections")},
        "",
        {"127.0.0.1:8222 --sort msgs_to"}},
   };
@@ -69,7 +174,7 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "<command> [<server>]",
        "Bootstrap, rescue or upgrade a JetStream cluster",
        "status: the same as `troupe status --cluster`.\n"
-       "bootstrap, or found: ends a server's wait for others. Use it on one server, and only if "
+       "bootstrap: ends a server's wait for others. Use it on one server, and only if "
        "the missing ones have no streams of a cluster: two clusters with streams never merge.\n"
        "rescue <stream>|--all: a stream without a quorum goes on from its longest replica that is "
        "up. Messages that only the missing servers have are LOST. <stream> may be ACCOUNT/STREAM.\n"
@@ -77,8 +182,8 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "no server can go back afterwards. It refuses while a server is down or older.\n"
        "raise-level: raises the level as far as all servers speak it, and prints it.\n"
        "Exit code: 0 done, 1 refused or no answer, 2 wrong use.\n",
-       {json, timeout, flag("--all", "", "Rescue all streams, and the meta group")},
-       "status bootstrap found rescue upgrade raise-level",
+       {json, timeout, flag("--all", "", &call::all, "Rescue all streams, and the meta group")},
+       "status bootstrap rescue upgrade raise-level",
        {"upgrade", "rescue SHOP/ORDERS"}},
       {"migrate",
        "[<server>]",
@@ -87,10 +192,12 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "nats-server; all clients have to be at Troupe. Each stream pauses once. nats-server keeps "
        "its data. After an interruption or a failure, run it again.\n"
        "Exit code: 0 all were moved and compared, or could move; 1 not all; 2 wrong use.\n",
-       {json, timeout, flag("--dry-run", "", "Check and list the streams, and change nothing"),
-        flag("--account", "<name>", "Only the streams of this account"),
-        flag("--stream", "<name>", "Only this stream, and those that have to move with it"),
-        flag("--force", "", "Accept the risks that a run without it has named")},
+       {json, timeout,
+        flag("--dry-run", "", &call::dry_run, "Check and list the streams, and change nothing"),
+        flag("--account", "<name>", &call::account, "Only the streams of this account"),
+        flag("--stream", "<name>", &call::stream,
+             "Only this stream, and those that have to move with it"),
+        flag("--force", "", &call::force, "Accept the risks that a run without it has named")},
        "",
        {"--dry-run", "--account SHOP --stream ORDERS"}},
       {"mqtt",
@@ -100,15 +207,17 @@ std::vector<subcommand> data_commands(const flag_help& json, const flag_help& ti
        "server "
        "of the cluster will do. Write -- before a client id that begins with a dash.\n"
        "Exit code: 0 deleted, 1 refused or no answer, 2 wrong use.\n",
-       {json, timeout, flag("--account", "<name>", "The session's account (default: $G)")},
+       {json, timeout,
+        flag("--account", "<name>", &call::account, "The session's account (default: $G)")},
        "delete",
        {"delete valve-7 --account PLANT"}},
   };
 }
 
 std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& timeout) {
-  const auto account = flag("--account", "<name>", "Only the streams of this account");
-  const auto stream = flag("--stream", "<name>", "Only the streams of this name");
+  const auto account =
+      flag("--account", "<name>", &call::account, "Only the streams of this account");
+  const auto stream = flag("--stream", "<name>", &call::stream, "Only the streams of this name");
   return {
       {"backup",
        "<directory> [<server>]",
@@ -121,13 +230,15 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        "With --list: 0 all runs are listed, 1 there is none or one is unreadable.\n"
        "With --verify: 0 the run has all its streams intact, 1 it has not.\n",
        {json, timeout, account, stream,
-        flag("--keep", "<number>",
+        flag("--keep", "<number>", &call::keep,
              "Keep so many complete runs, and free older ones (default: all)"),
-        flag("--key-file", "<file>", "Encrypt with this key, from `openssl rand -base64 32`"),
-        flag("--list", "", "List the directory's runs instead; needs no server"),
-        flag("--verify", "", "Read and check all files of a run instead; needs no server"),
-        flag("--run", "<number>", "With --verify: this run (default: the last)"),
-        flag("--forget", "",
+        flag("--key-file", "<file>", &call::key_file,
+             "Encrypt with this key, from `openssl rand -base64 32`"),
+        flag("--list", "", &call::list, "List the directory's runs instead; needs no server"),
+        flag("--verify", "", &call::verify,
+             "Read and check all files of a run instead; needs no server"),
+        flag("--run", "<number>", &call::run, "With --verify: this run (default: the last)"),
+        flag("--forget", "", &call::forget,
              "Drop the directory from the server's status instead; deletes no run")},
        "",
        {"/mnt/backups/troupe --keep 28", "/mnt/backups/troupe --list"}},
@@ -139,17 +250,19 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        "Exit code: 0 all messages, configurations and consumers are there, 1 some are not, 2 wrong "
        "use.\n",
        {json, timeout, account, stream,
-        flag("--run", "<number>", "This run of the backup (default: the last)"),
-        flag("--key-file", "<file>", "The key of an encrypted backup"),
-        flag("--rename", "<old>=<new>", "Give a stream another name; may be repeated"),
-        flag("--subjects", "<list>", "With --stream: give it these subjects"),
-        flag("--no-consumers", "", "Leave the consumers out"),
-        flag("--to-account", "<name>", "Restore into this account"),
-        flag("--cluster", "<name>", "Replace each placement: in this cluster"),
-        flag("--tag", "<list>", "Replace each placement: on servers with these tags"),
-        flag("--no-placement", "", "Remove each placement"),
-        flag("--replicas", "<number>", "Give each stream so many replicas"),
-        flag("--dry-run", "", "Only read the backup through; needs no server")},
+        flag("--run", "<number>", &call::run, "This run of the backup (default: the last)"),
+        flag("--key-file", "<file>", &call::key_file, "The key of an encrypted backup"),
+        flag("--rename", "<old>=<new>", set_new_name,
+             "Give a stream another name; may be repeated"),
+        flag("--subjects", "<list>", set_subjects, "With --stream: give it these subjects"),
+        flag("--no-consumers", "", &restore_flags::no_consumers, "Leave the consumers out"),
+        flag("--to-account", "<name>", &restore_flags::account, "Restore into this account"),
+        flag("--cluster", "<name>", &restore_flags::cluster,
+             "Replace each placement: in this cluster"),
+        flag("--tag", "<list>", set_tags, "Replace each placement: on servers with these tags"),
+        flag("--no-placement", "", &restore_flags::no_placement, "Remove each placement"),
+        flag("--replicas", "<number>", &call::replicas, "Give each stream so many replicas"),
+        flag("--dry-run", "", &call::dry_run, "Only read the backup through; needs no server")},
        "",
        {"/mnt/backups/troupe", "/mnt/backups/troupe --run 3 --stream ORDERS"}},
       {"redrive",
@@ -157,13 +270,15 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
        "Send the dead letters in a stream back to where they came from",
        "Each job goes to the consumer where it died, and then its letter is deleted.\n"
        "Exit code: 0 all are sent back, 1 some are not, 2 wrong use.\n",
-       {json, timeout, flag("--account", "<name>", "The stream's account (default: $G)"),
-        flag("--subject", "<filter>", "Only the letters with such a subject"),
-        flag("--origin", "<stream>", "Only those of this stream, also if no consumer fits them"),
-        flag("--force", "",
+       {json, timeout,
+        flag("--account", "<name>", &call::account, "The stream's account (default: $G)"),
+        flag("--subject", "<filter>", &call::subject, "Only the letters with such a subject"),
+        flag("--origin", "<stream>", &call::origin,
+             "Only those of this stream, also if no consumer fits them"),
+        flag("--force", "", &call::force,
              "With --origin: also forged, transformed or sourced ones. May drop a backlog"),
-        flag("--count", "<number>", "At most so many"),
-        flag("--dry-run", "", "Check and count them, and change nothing")},
+        flag("--count", "<number>", &call::count, "At most so many"),
+        flag("--dry-run", "", &call::dry_run, "Check and count them, and change nothing")},
        "",
        {"DEAD --account SHOP --dry-run"}},
   };
@@ -181,9 +296,11 @@ subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
           "messages.\nWith the kind `lane`, the next job of the lane that --name gives throws.\n"
           "<kind> is one of: "
               + kinds + ".\nExit code: 0 injected, 1 refused or no answer, 2 wrong use.\n",
-          {json, timeout, flag("--name", "<words>", "Only an actor with these words in its name"),
-           flag("--hang", "", "Hold the lane's jobs instead, until --release or the server's stop"),
-           flag("--release", "", "Let the lane work again")},
+          {json, timeout,
+           flag("--name", "<words>", &call::actor, "Only an actor with these words in its name"),
+           flag("--hang", "", &call::hang,
+                "Hold the lane's jobs instead, until --release or the server's stop"),
+           flag("--release", "", &call::release, "Let the lane work again")},
           kinds,
           {"stream --name ORDERS"}};
 }
@@ -201,30 +318,34 @@ subcommand store_subcommand(const flag_help& json) {
       "<dir>/troupe.\n"
       "Exit code: 0 done, 1 damage or an error, 2 wrong use.\n",
       {json,
-       flag("--config", "<file>",
+       flag("--config", "<file>", &call::config_file,
             "The configuration file, for the key of an encrypted store; also -c"),
-       flag("--replace", "", "With import: put a stream of <dir> aside if nats-server's differs"),
-       flag("--force", "", "With import: go on without what a crashed nats-server would recover")},
+       flag("--replace", "", &call::replace,
+            "With import: put a stream of <dir> aside if nats-server's differs"),
+       flag("--force", "", &call::force,
+            "With import: go on without what a crashed nats-server would recover")},
       "check dump import",
       {"check /var/lib/troupe", "import /var/lib/nats /var/lib/troupe"}};
 }
 
 subcommand cold_subcommand(const flag_help& json) {
-  return {"cold",
-          "<command> [<prefix>|<object>] [<server>]",
-          "Check, claim or recover from the cold store",
-          "check: shows the claims and each stream's prefix. A stream's leader also names its "
-          "missing and unknown objects.\n"
-          "claim: deletes the claims of other clusters and copies. Stop their servers first.\n"
-          "recover <prefix>|--all: brings a stream back from its objects, without its local "
-          "messages and consumers. --all leaves deleted streams out.\n"
-          "drop <object>: gives up a missing or damaged object, on its stream's leader. Its "
-          "messages are LOST.\n"
-          "Exit code: 0 done, 1 refused, incomplete or no answer, 2 wrong use.\n",
-          {json, flag("--timeout", "<seconds>", "Time to wait for the result (default: 1h)"),
-           flag("--all", "", "Recover all prefixes that have no stream")},
-          "check claim recover drop",
-          {"check", "recover --all"}};
+  return {
+      "cold",
+      "<command> [<prefix>|<object>] [<server>]",
+      "Check, claim or recover from the cold store",
+      "check: shows the claims and each stream's prefix. A stream's leader also names its "
+      "missing and unknown objects.\n"
+      "claim: deletes the claims of other clusters and copies. Stop their servers first.\n"
+      "recover <prefix>|--all: brings a stream back from its objects, without its local "
+      "messages and consumers. --all leaves deleted streams out.\n"
+      "drop <object>: gives up a missing or damaged object, on its stream's leader. Its "
+      "messages are LOST.\n"
+      "Exit code: 0 done, 1 refused, incomplete or no answer, 2 wrong use.\n",
+      {json,
+       flag("--timeout", "<seconds>", &call::timeout, "Time to wait for the result (default: 1h)"),
+       flag("--all", "", &call::all, "Recover all prefixes that have no stream")},
+      "check claim recover drop",
+      {"check", "recover --all"}};
 }
 
 subcommand access_subcommand(const flag_help& json) {
@@ -233,16 +354,18 @@ subcommand access_subcommand(const flag_help& json) {
           "Show the rights of a user or token, or why its login fails",
           "It needs no running server. For a token it fetches the issuer's keys.\n"
           "Exit code: 0 rights shown, 1 the login fails or cannot be judged, 2 wrong use.\n",
-          {json, flag("--config", "<file>", "The configuration file; also -c"),
-           flag("--user", "<name>", "A user or public nkey of that file"),
-           flag("--token-file", "<file>", "An issuer's token, a user JWT or a .creds file")},
+          {json, flag("--config", "<file>", &call::config_file, "The configuration file; also -c"),
+           flag("--user", "<name>", &call::user, "A user or public nkey of that file"),
+           flag("--token-file", "<file>", &call::token_file,
+                "An issuer's token, a user JWT or a .creds file")},
           "",
           {"-c /etc/troupe/troupe.conf --user billing"}};
 }
 
 std::vector<subcommand> make_subcommands() {
-  const auto json = flag("--json", "", "Print each result or error as one line of JSON");
-  const auto timeout = flag("--timeout", "<seconds>",
+  const auto json =
+      flag("--json", "", &call::json, "Print each result or error as one line of JSON");
+  const auto timeout = flag("--timeout", "<seconds>", &call::timeout,
                             "Time to wait for an answer, or a duration such as 5m (default: 30)");
   std::vector<subcommand> all = server_commands(json, timeout);
   std::ranges::move(stream_commands(json, timeout), std::back_inserter(all));
@@ -258,11 +381,6 @@ std::vector<subcommand> make_subcommands() {
           "<server> is a host:port as for `troupe status`, a pid or a pid file (default: the only "
           "server). Run the command on that server's machine, as root or as the server's user.\n");
   return all;
-}
-
-bool is_among_words(const std::string& word, std::string_view all) {
-  return word.find(' ') == word.npos
-         && (" " + std::string(all) + " ").find(" " + word + " ") != word.npos;
 }
 
 /// Returns what is wrong with the options of `troupe backup` as a whole.
@@ -299,7 +417,7 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     if (words.empty()) return out.help ? "" : "name a command: " + command.verbs;
     if (!is_among_words(words[0], command.verbs))
       return "unknown command " + go_quote(words[0]) + suggest_verb(command, words[0]);
-    out.verb = words[0] == "bootstrap" ? "found" : words[0];
+    out.verb = words[0];
     words = words.subspan(1);
   }
   if (out.name == "store") return out.help ? "" : set_store_words(out, words);
@@ -342,110 +460,10 @@ std::string set_command_words(operator_command& out, const subcommand& command,
     if (word.empty() || !out.target.empty()) return "unexpected argument " + go_quote(word);
     out.target = word;
   }
-  return out.name == "backup" ? check_backup_options(out) : out.restore.check(!out.stream.empty());
-}
-
-/// nullptr: the flag takes a value.
-bool* switch_of(operator_command& out, std::string_view flag) {
-  if (flag == "--json") return &out.json;
-  if (flag == "--no-placement") return &out.restore.no_placement;
-  if (flag == "--no-consumers") return &out.restore.no_consumers;
-  if (flag == "--hang") return &out.hang;
-  if (flag == "--release") return &out.release;
-  if (flag == "--actors") return &out.actors;
-  if (flag == "--may-stop") return &out.may_stop;
-  if (flag == "--cluster" && out.name == "status") return &out.cluster;
-  if (flag == "--list") return &out.list;
-  if (flag == "--verify") return &out.verify;
-  if (flag == "--forget") return &out.forget;
-  if (flag == "--replace") return &out.replace;
-  if (flag == "--all") return &out.all;
-  if (flag == "--dry-run") return &out.dry_run;
-  return flag == "--force" ? &out.force : nullptr;
-}
-
-/// nullptr: its value is no whole number.
-int64_t* number_of(operator_command& out, std::string_view flag) {
-  if (flag == "--count") return &out.count;
-  if (flag == "--limit") return &out.limit;
-  if (flag == "--keep") return &out.keep;
-  if (flag == "--run") return &out.run;
-  return flag == "--replicas" ? &out.replicas : nullptr;
-}
-
-/// Reads a whole text as a number, or returns NaN, which is in no range.
-double read_flag_number(const std::string& text) {
-  double n = 0;
-  const char* const end = text.data() + text.size();
-  const auto got = std::from_chars(text.data(), end, n);
-  return got.ec == std::errc{} && got.ptr == end ? n : std::nan("");
-}
-
-/// Sets a time from seconds or from a duration. Returns what the flag expects otherwise.
-std::string set_command_time(operator_command& out, std::string_view flag,
-                             const std::string& text) {
-  const auto span = parse_duration(text);
-  const double seconds =
-      span ? std::chrono::duration<double>(*span).count() : read_flag_number(text);
-  const bool waits = flag == "--wait";
-  if (waits && !(seconds >= 0.001 && seconds <= 24 * 3600))
-    return "a duration from 1ms to 24h, such as 90s or 5m";
-  if (!waits && !(seconds >= 0.01 && seconds <= 1e6))
-    return "seconds from 0.01 to 1000000, or a duration such as 500ms or 5m";
-  (waits                 ? out.wait
-   : flag == "--timeout" ? out.timeout
-                         : out.interval) = std::chrono::milliseconds(std::llround(seconds * 1000));
-  return {};
-}
-
-/// Returns what the flag expects if `text` is no list of effects.
-std::string add_accepted_effects(operator_command& out, const std::string& text) {
-  for (size_t begin = 0; begin <= text.size();) {
-    const size_t end = std::min(text.find(',', begin), text.size());
-    if (!is_among_words(text.substr(begin, end - begin), stop_effect_words))
-      return "some of " + std::string(stop_effect_words) + ", parted by commas";
-    begin = end + 1;
-  }
-  if (!out.accepted.empty()) out.accepted += ',';
-  out.accepted += text;
-  return {};
-}
-
-/// Returns what the flag expects if `text` is not that.
-std::string set_command_flag(operator_command& out, std::string_view flag,
-                             const std::string& text) {
-  if (auto wanted = out.restore.set(flag, text)) return std::move(*wanted);
-  if (flag == "--tlscacert" || flag == "--key-file") {
-    (flag == "--key-file" ? out.key_file : out.ca_file) = text;
-    return text.empty() ? "a file" : "";
-  }
-  if (flag == "--account" || flag == "--stream") {
-    (flag == "--account" ? out.account : out.stream) = text;
-    return text.empty() ? "a name" : "";
-  }
-  if (flag == "--origin" || flag == "--name") {
-    (flag == "--origin" ? out.origin : out.actor) = text;
-    return text.empty() ? "a name" : "";
-  }
-  if (flag == "--config" || flag == "--token-file" || flag == "--user") {
-    (flag == "--user" ? out.user : flag == "--config" ? out.config_file : out.token_file) = text;
-    return text.empty() ? "a name" : "";
-  }
-  if (flag == "--accept") return add_accepted_effects(out, text);
-  if (flag == "--subject") {
-    out.subject = text;
-    return text.empty() ? "a subject" : "";
-  }
-  if (flag == "--sort") {
-    out.sort = text;
-    return is_among_words(text, top_orders) ? "" : "one of " + std::string(top_orders);
-  }
-  int64_t* const number = number_of(out, flag);
-  if (number == nullptr) return set_command_time(out, flag, text);
-  const double n = read_flag_number(text);
-  if (n != std::floor(n) || n < 1 || n > 1e6) return "a whole number from 1 to 1000000";
-  *number = static_cast<int64_t>(n);
-  return {};
+  if (out.restore.no_placement && out.restore.has_placement())
+    return "--no-placement excludes --cluster and --tag";
+  if (!out.restore.subjects.empty() && out.stream.empty()) return "--subjects needs --stream";
+  return out.name == "backup" ? check_backup_options(out) : "";
 }
 
 } // namespace
@@ -532,23 +550,21 @@ result<operator_command> parse_operator_command(std::span<const std::string> arg
     const size_t equals = arg.find('=');
     std::string name = (arg.starts_with("--") ? "" : "-") + arg.substr(0, equals);
     if (name == "--c") name = "--config";
-    const auto is_named = [&](const flag_help& f) { return f.spellings.front() == name; };
     if (name == "--h" || name == "--help") {
       out.help = true;
-    } else if (std::ranges::none_of(command->flags, is_named)) {
-      // Without its value, which may be secret.
+      continue;
+    }
+    const auto row = std::ranges::find(command->flags, name,
+                                       [](const flag_help& f) { return f.spellings.front(); });
+    if (row == command->flags.end()) // shown without its value, which may be secret
       return wrong("unknown flag " + go_quote(arg.substr(0, equals))
                    + suggest_flag(*command, name));
-    } else if (bool* const is_set = switch_of(out, name)) {
-      if (equals != arg.npos) return wrong(name + " takes no value");
-      *is_set = true;
-    } else {
-      std::string value;
-      if (equals != arg.npos) value = arg.substr(equals + 1);
-      else if (++i < args.size()) value = args[i];
-      if (std::string wanted = set_command_flag(out, name, value); !wanted.empty())
-        return wrong(wanted.insert(0, name + " takes ") + ", not " + go_quote(value));
-    }
+    if (row->value.empty() && equals != arg.npos) return wrong(name + " takes no value");
+    std::string value;
+    if (equals != arg.npos) value = arg.substr(equals + 1);
+    else if (!row->value.empty() && ++i < args.size()) value = args[i];
+    if (std::string wanted = row->set(out, value); !wanted.empty())
+      return wrong(wanted.insert(0, name + " takes ") + ", not " + go_quote(value));
   }
   if (std::string why = set_command_words(out, *command, words); !why.empty())
     return wrong(std::move(why));

@@ -4,13 +4,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "config/flag_help.hpp"
-#include "config/restore_flags.hpp"
 #include "protocol/result.hpp"
 
 namespace troupe::config {
@@ -40,6 +40,16 @@ inline constexpr std::string_view top_orders =
 
 /// The words of `status --accept`, as /stopz takes them.
 inline constexpr std::string_view stop_effect_words = "offline no_quorum lost";
+
+/// The flags by which `troupe restore` changes streams.
+struct restore_flags {
+  std::map<std::string, std::string, std::less<>> names; // the new ones, by the saved ones
+  std::string account, cluster;
+  std::vector<std::string> tags, subjects;
+  bool no_placement = false, no_consumers = false;
+
+  bool has_placement() const { return !cluster.empty() || !tags.empty(); }
+};
 
 /// A call of a command.
 struct operator_command {

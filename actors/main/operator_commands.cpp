@@ -79,7 +79,7 @@ result<std::string> request_order(const operator_command& command, pid_t pid) {
 }
 
 int run_order(const operator_command& command, pid_t pid) {
-  if (command.verb == "found") return run_found(command, pid);
+  if (command.verb == "bootstrap") return run_found(command, pid);
   const auto text = request_order(command, pid);
   if (!text) return command_failed(command, text.error());
   std::string line = fmt::format(R"({{"pid":{},"result":)", pid);

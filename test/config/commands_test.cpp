@@ -77,7 +77,8 @@ TEST_CASE("commands: a time is seconds or a duration", "[config]") {
 }
 
 TEST_CASE("commands: cluster has bootstrap and status", "[config]") {
-  CHECK(typed_command("cluster bootstrap 7")->verb == "found");
+  CHECK(typed_command("cluster bootstrap 7")->verb == "bootstrap");
+  CHECK(wrong_use_of("cluster found").contains("unknown command"));
   const auto status = typed_command("cluster --json status 8222");
   REQUIRE(status);
   CHECK(status->name == "status");

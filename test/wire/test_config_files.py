@@ -67,7 +67,7 @@ class Files(TlsCase):
         self.secure(server, client_context(CA, CLIENT))
 
     def test_pem_files_in_utf16_name_the_cause(self) -> None:
-        good = {"cert_file": SERVER.cert_file, "key_file": SERVER.key_file, "ca_file": CA.cert_file}
+        good = {"cert_file": SERVER.cert, "key_file": SERVER.key, "ca_file": CA.file}
         for option, path in good.items():
             for encoding in "utf-16", "utf-16-le", "utf-16-be":
                 with self.subTest(option=option, encoding=encoding), open(path, encoding="utf-8") as f:
