@@ -87,8 +87,7 @@ constexpr json_field<T> input_field_of(std::string_view name, Value T::*) {
 
 template <auto Member, json_written When, class T, class Value>
 constexpr json_field<T> field_of(std::string_view name, Value T::*) {
-  return {name, read_field<Member, T>,
-          [](json_writer& w, std::string_view key, const T& from) {
+  return {name, read_field<Member, T>, [](json_writer& w, std::string_view key, const T& from) {
             const Value& value = from.*Member;
             if (When == json_written::unless_empty && value == Value{}) return;
             w.key(key);

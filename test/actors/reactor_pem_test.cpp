@@ -15,8 +15,8 @@ std::string shown_blocks(const std::string& text) {
   std::string out;
   for (const pem_block& block : read_pem(text))
     out += std::to_string(block.line) + " " + block.type + " "
-           + (block.whole ? std::string(block.data) : "?")
-           + (block.encrypted ? " locked" : "") + "\n";
+           + (block.whole ? std::string(block.data) : "?") + (block.encrypted ? " locked" : "")
+           + "\n";
   return out;
 }
 
