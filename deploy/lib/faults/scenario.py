@@ -1,4 +1,4 @@
-"""Scenario files: which nodes, which load, which faults when, and what is expected. docs/guides/faults.md describes them."""
+"""Scenario files: which nodes, which load, which faults when, and what is expected. deploy/scenarios/README.md describes them."""
 
 import codecs
 import re
