@@ -22,7 +22,7 @@ foreach(library IN LISTS TROUPE_GCC_RUNTIME)
   install(FILES "${found}" DESTINATION ${private} RENAME ${library} COMPONENT gcc_runtime)
 endforeach()
 install(RUNTIME_DEPENDENCY_SET libraries DESTINATION ${private}
-        PRE_INCLUDE_REGEXES "libcaf_" "libfmt[.]" "libsimdjson[.]" "libsodium[.]" "libxxhash[.]"
+        PRE_INCLUDE_REGEXES "libcaf_" "libsimdjson[.]" "libsodium[.]" "libxxhash[.]"
                             "libcjose[.]" "libjansson[.]"
         PRE_EXCLUDE_REGEXES ".*")
 # All but GCC's runtime, and the C library, which comes with its loader.

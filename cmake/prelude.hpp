@@ -11,7 +11,6 @@
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
-#include <fmt/format.h>
 #include <simdjson.h>
 
 #include <algorithm>
@@ -23,6 +22,7 @@
 #include <condition_variable>
 #include <deque>
 #include <filesystem>
+#include <format>
 #include <fstream>
 #include <functional>
 #include <future>

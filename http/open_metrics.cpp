@@ -3,11 +3,10 @@
 #include "protocol/text.hpp"
 #include "protocol/utf8.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <format>
 
 namespace troupe::http {
 
@@ -109,7 +108,7 @@ void metrics_writer::histogram(std::span<const double> bounds, std::span<const u
   sample_name_ = name + "_bucket";
   for (size_t i = 0; i < bounds.size(); ++i) {
     // OpenMetrics wants bounds in one spelling: Go's %g, with ".0" behind a whole number.
-    std::string bound = fmt::format("{:g}", bounds[i]);
+    std::string bound = std::format("{:g}", bounds[i]);
     if (bound.find_first_of(".e") == std::string::npos) bound += ".0";
     sample({{"le", bound}}, at_most[i]);
   }

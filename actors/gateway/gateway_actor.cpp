@@ -123,7 +123,7 @@ void gateway_actor::on_dialed(links::dialed_route& outcome) {
 void gateway_actor::log_failure(const remote_cluster& remote,
                                 const links::dialed_route& outcome) const {
   const std::string text =
-      fmt::format("Error connecting to {} gateway {} ({}) (attempt {}): {}",
+      std::format("Error connecting to {} gateway {} ({}) (attempt {}): {}",
                   remote.configured ? "explicit" : "implicit", go_quote(remote.name),
                   outcome.address, remote.attempts, outcome.failure);
   const int64_t every =

@@ -345,7 +345,7 @@ void link_connection::flush() {
 // -- the log --------------------------------------------------------------------------------------
 
 std::string link_connection::label(std::string_view kind) const {
-  return fmt::format("{} - {}:{}", join_host_port(address_.ip, address_.port), kind,
+  return std::format("{} - {}:{}", join_host_port(address_.ip, address_.port), kind,
                      static_cast<uint64_t>(id_));
 }
 

@@ -1,8 +1,7 @@
 #include "actors/main/access_command.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 
 #include "actors/auth/issuer_fetch.hpp"
 #include "actors/auth/role_core.hpp"
@@ -87,7 +86,7 @@ result<access_report> access_of_token(const config::server_options& o, const std
   access_report report;
   report.user = *grant->user;
   for (const size_t index : grant->rules)
-    report.rules.push_back(fmt::format("{}#{}", grant->issuer, index + 1));
+    report.rules.push_back(std::format("{}#{}", grant->issuer, index + 1));
   return report;
 }
 

@@ -16,7 +16,7 @@ namespace {
 result<std::string> fail_lane(const std::string& name, lane_fault fault, std::string_view effect) {
   if (auto done = lane_board::inject(name, fault); !done) return done.error();
   log::warn("By the operator's order, lane {} {}", name, effect);
-  return fmt::format("Lane {} {}\n", name, effect);
+  return std::format("Lane {} {}\n", name, effect);
 }
 
 } // namespace

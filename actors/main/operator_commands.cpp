@@ -1,6 +1,5 @@
 #include "actors/main/operator_commands.hpp"
 
-#include <fmt/format.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -9,6 +8,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <format>
+#include <print>
 #include <thread>
 
 #include "actors/fetch/fetch_tls.hpp"
@@ -57,8 +58,8 @@ int run_found(const operator_command& command, pid_t pid) {
   if (!awaited) return command_failed(command, awaited.error());
   print_now(
       command.json
-          ? fmt::format("{{\"founds\":true,\"pid\":{}}}\n", pid)
-          : fmt::format("Process {} founds its JetStream cluster, and no longer waits for {}\n",
+          ? std::format("{{\"founds\":true,\"pid\":{}}}\n", pid)
+          : std::format("Process {} founds its JetStream cluster, and no longer waits for {}\n",
                         pid, *awaited));
   return 0;
 }
@@ -82,7 +83,7 @@ int run_order(const operator_command& command, pid_t pid) {
   if (command.verb == "bootstrap") return run_found(command, pid);
   const auto text = request_order(command, pid);
   if (!text) return command_failed(command, text.error());
-  std::string line = fmt::format(R"({{"pid":{},"result":)", pid);
+  std::string line = std::format(R"({{"pid":{},"result":)", pid);
   append_json_string(line, *text);
   print_now(command.json ? line + "}\n" : *text);
   return 0;
@@ -93,8 +94,8 @@ int run_reload(const operator_command& command, pid_t pid) {
   if (!digest) return command_failed(command, digest.error());
   print_now(
       command.json
-          ? fmt::format("{{\"reloaded\":true,\"pid\":{},\"config_digest\":\"{}\"}}\n", pid, *digest)
-          : fmt::format("Reloaded the configuration of process {} ({})\n", pid, *digest));
+          ? std::format("{{\"reloaded\":true,\"pid\":{},\"config_digest\":\"{}\"}}\n", pid, *digest)
+          : std::format("Reloaded the configuration of process {} ({})\n", pid, *digest));
   return 0;
 }
 
@@ -122,7 +123,7 @@ bool looks_like_pid_file(const std::string& target) {
 error unexpected_answer(const operator_command& command, errc code, const std::string& what) {
   return error{
       code,
-      fmt::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
+      std::format("{}. Is {} the monitoring port (-m) of a Troupe server, with its http_base_path?",
                   what, redacted_url(config::monitor_url(command.target)))};
 }
 
@@ -130,7 +131,7 @@ error unexpected_answer(const operator_command& command, errc code, const std::s
 result<http_answer> fetch_answer(const operator_command& command, const std::string& path) {
   if (looks_like_pid_file(command.target))
     return error{errc::malformed,
-                 fmt::format("{} is a file. Give the server's monitoring port (-m or http_port) as "
+                 std::format("{} is a file. Give the server's monitoring port (-m or http_port) as "
                              "a port, host:port or URL, as in `troupe {} 127.0.0.1:8222`",
                              command.target, command.name)};
   http_question question;
@@ -152,7 +153,7 @@ result<http_answer> fetch_answer(const operator_command& command, const std::str
   if (!answer) return unexpected_answer(command, answer.error().code, answer.error().context);
   if (answer->status == 401 || answer->status == 403)
     return error{errc::unauthorized,
-                 fmt::format("HTTP status {}. Set TROUPE_MONITOR_LOGIN=user:password or "
+                 std::format("HTTP status {}. Set TROUPE_MONITOR_LOGIN=user:password or "
                              "TROUPE_MONITOR_TOKEN, of a system user or of a role with monitor",
                              answer->status)};
   return answer;
@@ -163,7 +164,7 @@ result<std::string> fetch_page(const operator_command& command, const std::strin
   if (!answer) return answer.error();
   if (answer->status == 200) return std::move(answer->body);
   return unexpected_answer(command, errc::unavailable,
-                           fmt::format("HTTP status {}", answer->status));
+                           std::format("HTTP status {}", answer->status));
 }
 
 /// Errors: `unavailable` if a later try may help.
@@ -172,7 +173,7 @@ result<http::stop_report> fetch_stop_report(const operator_command& command) {
   if (!answer) return answer.error();
   if (answer->status != 200 && answer->status != 503)
     return unexpected_answer(command, errc::not_found,
-                             fmt::format("HTTP status {} for /stopz", answer->status));
+                             std::format("HTTP status {} for /stopz", answer->status));
   auto report = http::report_stop(answer->body);
   if (report || answer->status == 200) return report;
   constexpr size_t max_shown_bytes = 200;
@@ -235,7 +236,7 @@ result<http::top_sample> take_top_sample(const operator_command& command) {
   if (command.actors)
     return http::top_sample{*status, "{}", now.count(), static_cast<size_t>(command.limit)};
   auto clients = fetch_page(
-      command, fmt::format("/connz?auth=1&sort={}&limit={}", command.sort, command.limit));
+      command, std::format("/connz?auth=1&sort={}&limit={}", command.sort, command.limit));
   if (!clients) return clients.error();
   return http::top_sample{std::move(*status), std::move(*clients), now.count()};
 }
@@ -272,7 +273,7 @@ void warn_of_flag_as_directory(const operator_command& command) {
   std::error_code ignored;
   if (command.name == "backup" && (word == "list" || word == "verify" || word == "forget")
       && !std::filesystem::exists(word, ignored))
-    fmt::print(stderr,
+    std::print(stderr,
                "troupe backup: \"{0}\" names a new directory. Did you mean `troupe backup DIR "
                "--{0}`?\n",
                word);
@@ -284,8 +285,8 @@ int run_operator_command(std::span<const std::string> args) {
   const auto command = config::parse_operator_command(args);
   if (!command) {
     if (args[0] == "store")
-      fmt::print(stderr, "Usage: troupe store {}\n", config::find_subcommand(args[0])->arguments);
-    fmt::print(stderr, "troupe {0}: {1}\nSee `troupe {0} --help`.\n", args[0],
+      std::print(stderr, "Usage: troupe store {}\n", config::find_subcommand(args[0])->arguments);
+    std::print(stderr, "troupe {0}: {1}\nSee `troupe {0} --help`.\n", args[0],
                command.error().context);
     return exit_wrong_use;
   }

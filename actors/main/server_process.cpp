@@ -1,12 +1,11 @@
 #include "actors/main/server_process.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdint>
 #include <filesystem>
+#include <format>
 #include <fstream>
 #include <sstream>
 #include <vector>
@@ -33,10 +32,11 @@ result<std::vector<pid_t>> find_local_servers() {
 result<pid_t> only_server_of(const result<std::vector<pid_t>>& servers) {
   if (!servers) return servers.error();
   if (servers->size() == 1) return servers->front();
-  return error{errc::unavailable,
-               fmt::format("several servers are running (pids {}). Add the pid or pid file of one "
-                           "Troupe server to the command",
-                           fmt::join(*servers, ", "))};
+  return error{
+      errc::unavailable,
+      std::format("several servers are running (pids {:n}). Add the pid or pid file of one "
+                  "Troupe server to the command",
+                  *servers)};
 }
 
 /// Converts an address of /proc/net/tcp or tcp6, which is 32-bit words in hex, to its usual text.
@@ -58,7 +58,7 @@ std::vector<std::string> find_listening_sockets(const std::vector<std::string>& 
   const bool is_here = std::ranges::any_of(hosts, [&](const std::string& host) {
     return is_loopback_host(host) || is_every_address(host) || std::ranges::contains(own, host);
   });
-  const std::string port_suffix = fmt::format(":{:04X}", port);
+  const std::string port_suffix = std::format(":{:04X}", port);
   constexpr std::string_view listen_state = "0A";
   std::vector<std::string> sockets;
   for (const char* path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
@@ -78,7 +78,7 @@ std::vector<std::string> find_listening_sockets(const std::vector<std::string>& 
 
 bool holds_one_of(pid_t process, const std::vector<std::string>& sockets) {
   std::error_code failed, closed;
-  for (std::filesystem::directory_iterator fd(fmt::format("/proc/{}/fd", process), failed), end;
+  for (std::filesystem::directory_iterator fd(std::format("/proc/{}/fd", process), failed), end;
        !failed && fd != end; fd.increment(failed))
     if (std::ranges::contains(sockets, std::filesystem::read_symlink(fd->path(), closed).string()))
       return true;
@@ -130,7 +130,7 @@ result<pid_t> find_process(const std::string& target) {
     if (is_port_and_no_pid(target))
       return error{
           errc::not_found,
-          fmt::format("there is no process {0}. For the port write 127.0.0.1:{0}", target)};
+          std::format("there is no process {0}. For the port write 127.0.0.1:{0}", target)};
   }
   const auto request = config::parse_signal("reload=" + target, env);
   if (!request) return request.error();

@@ -1,10 +1,10 @@
 #include "actors/main/store_command.hpp"
 
-#include <fmt/core.h>
 #include <sodium.h>
 
 #include <cstdint>
 #include <cstdio>
+#include <format>
 #include <string_view>
 
 #include "actors/jetstream/manager/node_storage.hpp"
@@ -35,8 +35,8 @@ std::string printable_json(std::string_view json) {
     const decoded_rune r = decode_rune(json);
     const std::uint32_t code = r.rune, beyond = code - 0x10000;
     if (r.valid && is_go_printable(r.rune)) out.append(json.substr(0, r.bytes));
-    else if (code < 0x10000) out += fmt::format("\\u{:04x}", code);
-    else out += fmt::format("\\u{:x}\\u{:x}", 0xD800 + (beyond >> 10), 0xDC00 + (beyond & 0x3FF));
+    else if (code < 0x10000) out += std::format("\\u{:04x}", code);
+    else out += std::format("\\u{:x}\\u{:x}", 0xD800 + (beyond >> 10), 0xDC00 + (beyond & 0x3FF));
     json.remove_prefix(r.bytes);
   }
   return out;

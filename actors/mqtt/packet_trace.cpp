@@ -1,6 +1,6 @@
 #include "actors/mqtt/packet_trace.hpp"
 
-#include <fmt/format.h>
+#include <format>
 
 #include "actors/session/protocol_trace.hpp"
 #include "protocol/client/go_quote.hpp"
@@ -19,7 +19,7 @@ std::string quoted_front(std::string_view text) {
 
 std::string publish_details(std::string_view topic, unsigned qos, bool retain, packet_id id,
                             size_t bytes) {
-  return fmt::format("{} QoS={} retain={} pi={} size={}", quoted_front(topic), qos, retain,
+  return std::format("{} QoS={} retain={} pi={} size={}", quoted_front(topic), qos, retain,
                      static_cast<unsigned>(id), bytes);
 }
 
@@ -27,7 +27,7 @@ std::string connect_details(const frame& in) {
   connect_packet p;
   if (decode_connect(in, p)) return {};
   const std::string_view third = p.is_v3_1 ? "3.1" : "3.1.1";
-  std::string out = fmt::format("clientID={} version={} keepAlive={}s", quoted_front(p.client_id),
+  std::string out = std::format("clientID={} version={} keepAlive={}s", quoted_front(p.client_id),
                                 p.level == version::v5 ? "5" : third, p.keep_alive_s);
   if (p.will) out += " will=" + quoted_front(p.will->topic);
   if (!p.user.empty()) out += " username=" + quoted_front(redact_jwts(p.user));
@@ -41,9 +41,9 @@ std::string filter_details(const frame& in, version level) {
   for (size_t shown = 0; !p.list.empty() && shown < traced_filters; ++shown) {
     const filter_request one = p.pop();
     out +=
-        quoted_front(one.filter) + (p.has_options ? fmt::format(" QoS={} ", one.options.qos) : " ");
+        quoted_front(one.filter) + (p.has_options ? std::format(" QoS={} ", one.options.qos) : " ");
   }
-  return fmt::format("{}{}pi={}", out, p.list.empty() ? "" : "... ", static_cast<unsigned>(p.id));
+  return std::format("{}{}pi={}", out, p.list.empty() ? "" : "... ", static_cast<unsigned>(p.id));
 }
 
 std::string details_of(const frame& in, version level) {
@@ -57,9 +57,9 @@ std::string details_of(const frame& in, version level) {
   }
   wire_reader body(in.body);
   if (in.body.empty() || in.type == auth) return {};
-  if (in.type == connack) return fmt::format("rc={}", body.two_bytes() & 0xFF);
-  if (in.type == disconnect) return fmt::format("rc={}", body.byte());
-  return fmt::format("pi={}", body.two_bytes());
+  if (in.type == connack) return std::format("rc={}", body.two_bytes() & 0xFF);
+  if (in.type == disconnect) return std::format("rc={}", body.byte());
+  return std::format("pi={}", body.two_bytes());
 }
 
 } // namespace

@@ -2,8 +2,6 @@
 // be so once instead of at every line.
 #include "actors/observe/log_sink.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <ctime>
@@ -12,6 +10,7 @@
 #include <filesystem>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <format>
 #include <utility>
 #include <vector>
 
@@ -25,7 +24,7 @@ std::string stamp_of(wall_time at) {
   auto seconds = std::chrono::system_clock::to_time_t(at);
   std::tm t{};
   localtime_r(&seconds, &t);
-  return fmt::format("{:04}.{:02}.{:02}.{:02}.{:02}.{:02}.{:09}", t.tm_year + 1900, t.tm_mon + 1,
+  return std::format("{:04}.{:02}.{:02}.{:02}.{:02}.{:02}.{:09}", t.tm_year + 1900, t.tm_mon + 1,
                      t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, ns % 1'000'000'000);
 }
 
@@ -78,7 +77,7 @@ public:
 
   bool reopen() override {
     if (int bad = open_file(); bad != 0)
-      complain(fmt::format("Log file \"{}\" could not be opened again ({}), going on with the one "
+      complain(std::format("Log file \"{}\" could not be opened again ({}), going on with the one "
                            "that is open",
                            settings_.file, why(bad)));
     return true;
@@ -107,14 +106,14 @@ private:
     if (failing_) return;
     failing_ = true;
     cause_ = why(bad);
-    complain(fmt::format("Log file \"{}\" cannot be written ({}), lines are lost until it can",
+    complain(std::format("Log file \"{}\" cannot be written ({}), lines are lost until it can",
                          settings_.file, cause_));
   }
 
   /// What stands in the file where lines are missing.
   std::string after_gap() const {
     if (!failing_) return {};
-    auto text = fmt::format("Log file could not be written ({}), {} lines were lost", cause_, lost_);
+    auto text = std::format("Log file could not be written ({}), {} lines were lost", cause_, lost_);
     return format_line(own_record(level::error, text), settings_, false);
   }
 
@@ -133,13 +132,13 @@ private:
       limit_ = 0;
       return;
     }
-    append(level::info, fmt::format("Rotated log, backup saved as \"{}\"", backup));
+    append(level::info, std::format("Rotated log, backup saved as \"{}\"", backup));
     if (settings_.files_max > 0) purge(path);
   }
 
   void put_off_rotation(int cause) {
     limit_ = size_ * 2; // again, but not at every line
-    append(level::error, fmt::format("Unable to rename logfile for rotation ({}), will attempt "
+    append(level::error, std::format("Unable to rename logfile for rotation ({}), will attempt "
                                      "next rotation at size {}",
                                      why(cause), limit_));
   }
@@ -150,7 +149,7 @@ private:
     auto base = slash == std::string::npos ? file : file.substr(slash + 1);
     auto dir = opendir(folder.c_str());
     if (!dir)
-      return append(level::error, fmt::format("Unable to read directory \"{}\" for log purge ({}), "
+      return append(level::error, std::format("Unable to read directory \"{}\" for log purge ({}), "
                                               "will attempt next rotation",
                                               folder, why(errno)));
     std::vector<std::string> backups;
@@ -167,10 +166,10 @@ private:
       auto path = slash == std::string::npos ? backups[i] : folder + backups[i];
       if (::unlink(path.c_str()) != 0)
         return append(level::error,
-                      fmt::format("Unable to remove backup log file \"{}\" ({}), will "
+                      std::format("Unable to remove backup log file \"{}\" ({}), will "
                                   "attempt next rotation",
                                   backups[i], why(errno)));
-      append(level::info, fmt::format("Purged log file \"{}\"", backups[i]));
+      append(level::info, std::format("Purged log file \"{}\"", backups[i]));
     }
   }
 

@@ -4,12 +4,11 @@
 #include "protocol/json/writer.hpp"
 #include "protocol/time_text.hpp"
 
-#include <fmt/format.h>
-
 #include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <ctime>
+#include <format>
 #include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -53,7 +52,7 @@ bool steers_terminals(char c) {
 
 void append_shown(std::string& out, std::string_view text) {
   for (char c : text) {
-    if (steers_terminals(c)) out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+    if (steers_terminals(c)) out += std::format("\\x{:02x}", static_cast<unsigned char>(c));
     else out.push_back(c);
   }
 }
@@ -66,8 +65,8 @@ std::string json_line(const record& r, const settings& s) {
     auto t = broken_down(r.at, s.utc);
     auto hours = s.utc ? 0 : t.tm_gmtoff / 3600;
     auto minutes = s.utc ? 0 : std::labs(t.tm_gmtoff) / 60 % 60;
-    auto zone = s.utc ? std::string("Z") : fmt::format("{:+03}:{:02}", hours, minutes);
-    json.member("time", fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}{}", t.tm_year + 1900,
+    auto zone = s.utc ? std::string("Z") : std::format("{:+03}:{:02}", hours, minutes);
+    json.member("time", std::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}{}", t.tm_year + 1900,
                                     t.tm_mon + 1, t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec,
                                     microseconds_of(r.at), zone));
   }
@@ -109,14 +108,14 @@ std::string format_line(const record& r, const settings& s, bool colors) {
   if (s.is_audit) return audit_file_line(r);
   if (s.json) return json_line(r, s);
   auto& label = label_of(r.l);
-  std::string out = fmt::format("[{}] ", getpid());
+  std::string out = std::format("[{}] ", getpid());
   if (s.timestamps) {
     auto t = broken_down(r.at, s.utc);
-    out += fmt::format("{:04}/{:02}/{:02} {:02}:{:02}:{:02}.{:06} ", t.tm_year + 1900, t.tm_mon + 1,
+    out += std::format("{:04}/{:02}/{:02} {:02}:{:02}:{:02}.{:06} ", t.tm_year + 1900, t.tm_mon + 1,
                        t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, microseconds_of(r.at));
   }
-  out += colors ? fmt::format("[\x1b[{}m{}\x1b[0m] ", label.color, label.name)
-                : fmt::format("[{}] ", label.name);
+  out += colors ? std::format("[\x1b[{}m{}\x1b[0m] ", label.color, label.name)
+                : std::format("[{}] ", label.name);
   append_shown(out, r.text);
   if (out.back() != '\n') out.push_back('\n');
   return out;

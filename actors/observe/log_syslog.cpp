@@ -3,8 +3,6 @@
 // are kept up to a bound and the oldest are lost, counted.
 #include "actors/observe/log_sink.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -15,6 +13,7 @@
 #include <sys/un.h>
 #include <syslog.h>
 #include <unistd.h>
+#include <format>
 #include <utility>
 
 #include "protocol/url.hpp"
@@ -81,7 +80,7 @@ public:
     pause_ = first_pause;
     if (lost_ == 0) return;
     auto lost = std::exchange(lost_, 0);
-    auto text = fmt::format("Syslog server could not be reached, {} lines were lost", lost);
+    auto text = std::format("Syslog server could not be reached, {} lines were lost", lost);
     if (!send(packet(own_record(level::warn, text)))) {
       lost_ = lost;
       failed();
@@ -148,20 +147,20 @@ private:
       text.pop_back();
     }
     std::replace(text.begin(), text.end(), '\0', ' ');
-    auto tail = fmt::format("{}[{}]: {}\n", program_invocation_short_name, getpid(), text);
+    auto tail = std::format("{}[{}]: {}\n", program_invocation_short_name, getpid(), text);
     auto seconds = std::chrono::system_clock::to_time_t(r.at);
     std::tm t{};
     localtime_r(&seconds, &t);
     char stamp[40];
     if (local_) {
       std::strftime(stamp, sizeof stamp, "%b %e %H:%M:%S", &t);
-      return fmt::format("<{}>{} {}", pri | (remote_.empty() ? LOG_DAEMON : 0), stamp, tail);
+      return std::format("<{}>{} {}", pri | (remote_.empty() ? LOG_DAEMON : 0), stamp, tail);
     }
     auto n = std::strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%S%z", &t);
     std::string when(stamp, n);
     if (when.ends_with("+0000")) when.replace(when.size() - 5, 5, "Z");
     else when.insert(when.size() - 2, ":"); // "+0100" -> "+01:00"
-    return fmt::format("<{}>{} {} {}", pri, when, host_, tail);
+    return std::format("<{}>{} {} {}", pri, when, host_, tail);
   }
 
   // -- sockets -------------------------------------------------------------------------------------

@@ -6,10 +6,9 @@
 #include "actors/observe/process_port.hpp"
 #include "config/options.hpp"
 
-#include <fmt/format.h>
-
 #include <cerrno>
 #include <chrono>
+#include <format>
 #include <memory>
 #include <mutex>
 #include <poll.h>
@@ -221,7 +220,7 @@ private:
   void report_lost() {
     auto lost = dropped();
     if (lost == reported_) return;
-    sink_->write(own_record(level::warn, fmt::format("Log queue was full, {} lines were dropped",
+    sink_->write(own_record(level::warn, std::format("Log queue was full, {} lines were dropped",
                                                      lost - reported_)));
     reported_ = lost;
   }
@@ -278,13 +277,13 @@ uint64_t dropped() { return the_writer().dropped(); }
 
 namespace detail {
 
-void write(level l, subsystem from, fmt::string_view format, fmt::format_args args) {
+void write(level l, subsystem from, std::string_view format, std::format_args args) {
   std::string text;
   try {
-    text = fmt::vformat(format, args);
+    text = std::vformat(format, args);
   } catch (const std::exception& e) {
-    text = fmt::format("{} (could not be formatted: {})",
-                       std::string_view(format.data(), format.size()), e.what());
+    text = std::format("{} (could not be formatted: {})",
+                       format, e.what());
   }
   if (observe::process_port::current != nullptr) observe::process_port::current->log(l, text);
   else the_writer().log(l, from, std::move(text));

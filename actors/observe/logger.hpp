@@ -13,11 +13,10 @@
 #include "config/log_options.hpp"
 #include "protocol/result.hpp"
 
-#include <fmt/core.h>
-
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <format>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -94,17 +93,17 @@ namespace detail {
 // By subsystem, a bit for each level that is logged. Written by configure() alone.
 extern std::array<std::atomic<uint8_t>, config::log_subsystems.size()> masks;
 extern std::atomic<bool> any_debug;
-void write(level l, subsystem from, fmt::string_view format, fmt::format_args args);
+void write(level l, subsystem from, std::string_view format, std::format_args args);
 
 /// A format string, checked at compile time, and whose it is.
 template <class... T>
 struct located {
   template <class S>
   requires std::is_convertible_v<const S&, std::string_view>
-  FMT_CONSTEVAL located(const S& s, const char* file = __builtin_FILE())
+  consteval located(const S& s, const char* file = __builtin_FILE())
       : text(s), from(subsystem_of(file)) {}
 
-  fmt::format_string<T...> text;
+  std::format_string<T...> text;
   subsystem from;
 };
 
@@ -124,43 +123,43 @@ inline bool debug_enabled() { return detail::any_debug.load(std::memory_order_re
 template <class... T>
 void info(detail::located_for<T...> f, T&&... args) {
   if (enabled(level::info, f.from))
-    detail::write(level::info, f.from, f.text, fmt::make_format_args(args...));
+    detail::write(level::info, f.from, f.text.get(), std::make_format_args(args...));
 }
 
 template <class... T>
 void warn(detail::located_for<T...> f, T&&... args) {
   if (enabled(level::warn, f.from))
-    detail::write(level::warn, f.from, f.text, fmt::make_format_args(args...));
+    detail::write(level::warn, f.from, f.text.get(), std::make_format_args(args...));
 }
 
 template <class... T>
 void error(detail::located_for<T...> f, T&&... args) {
   if (enabled(level::error, f.from))
-    detail::write(level::error, f.from, f.text, fmt::make_format_args(args...));
+    detail::write(level::error, f.from, f.text.get(), std::make_format_args(args...));
 }
 
 /// Only logs; whoever decides that the process ends calls stop() and exits.
 template <class... T>
 void fatal(detail::located_for<T...> f, T&&... args) {
-  detail::write(level::fatal, f.from, f.text, fmt::make_format_args(args...));
+  detail::write(level::fatal, f.from, f.text.get(), std::make_format_args(args...));
 }
 
 template <class... T>
 void debug(detail::located_for<T...> f, T&&... args) {
   if (enabled(level::debug, f.from))
-    detail::write(level::debug, f.from, f.text, fmt::make_format_args(args...));
+    detail::write(level::debug, f.from, f.text.get(), std::make_format_args(args...));
 }
 
 template <class... T>
 void trace(detail::located_for<T...> f, T&&... args) {
   if (enabled(level::trace, f.from))
-    detail::write(level::trace, f.from, f.text, fmt::make_format_args(args...));
+    detail::write(level::trace, f.from, f.text.get(), std::make_format_args(args...));
 }
 
 /// A trace line written whatever the levels say: the caller knows that this connection is traced.
 template <class... T>
 void traced(detail::located_for<T...> f, T&&... args) {
-  detail::write(level::trace, f.from, f.text, fmt::make_format_args(args...));
+  detail::write(level::trace, f.from, f.text.get(), std::make_format_args(args...));
 }
 
 } // namespace troupe::log

@@ -1,7 +1,6 @@
 #include "actors/observe/units.hpp"
 
-#include <fmt/core.h>
-
+#include <format>
 #include <iterator>
 
 #include "protocol/time_text.hpp"
@@ -13,7 +12,7 @@ std::string format_bytes(double bytes) {
   size_t unit = 0;
   for (; bytes >= 1024 && unit + 1 < std::size(units); ++unit)
     bytes /= 1024;
-  return fmt::format("{:.{}f} {}", bytes, unit == 0 ? 0 : 1, units[unit]);
+  return std::format("{:.{}f} {}", bytes, unit == 0 ? 0 : 1, units[unit]);
 }
 
 std::string format_span(std::chrono::nanoseconds span) {
@@ -26,7 +25,7 @@ std::string format_span(std::chrono::nanoseconds span) {
 }
 
 std::string format_count(uint64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+  return std::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 } // namespace troupe::observe

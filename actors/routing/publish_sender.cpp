@@ -398,7 +398,7 @@ void publish_sender::report_failures() {
 void publish_sender::report(const failures& all, std::string_view whose) const {
   if (all.count == 0) return;
   const std::string detail =
-      fmt::format("{}the last on {}: {}", whose, go_quote(all.subject), all.reason);
+      std::format("{}the last on {}: {}", whose, go_quote(all.subject), all.reason);
   log::warn("JetStream has given up {} of account {}, {}",
             observe::format_count(all.count, "message"), go_quote(shard_.account().name), detail);
   if (all.unanswered == 0) return;

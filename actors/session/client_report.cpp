@@ -166,7 +166,7 @@ std::string client_report::label() const {
   std::string text = address();
   if (const websocket_stage* ws = client_.websocket(); ws && !ws->facts().forwarded_for.empty())
     text = bracketed(ws->facts().forwarded_for) + "/" + text;
-  text += fmt::format(" - {}:{}", names_of(client_.kind()).id_label, value(id_));
+  text += std::format(" - {}:{}", names_of(client_.kind()).id_label, value(id_));
   if (const std::string_view mqtt_id = client_.protocol().mqtt_id(); !mqtt_id.empty())
     text += " - " + go_quote(mqtt_id.substr(0, longest_logged_id));
   if (!profile_ || profile_->is_refused) return text;

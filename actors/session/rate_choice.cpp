@@ -14,7 +14,7 @@ namespace {
 std::string bucket_owner(const rated_publisher& who, const config::rate_limit& limit) {
   if (who.user->token) return who.user->identity;
   if (!who.user->by_callout) return who.user->name;
-  return fmt::format("{} {} {}", limit.msgs, limit.bytes, who.shown_name());
+  return std::format("{} {} {}", limit.msgs, limit.bytes, who.shown_name());
 }
 
 config::rate_limit limit_by_tags(std::span<const std::string> tags, const std::string& account,
@@ -64,7 +64,7 @@ rate_gate::bucket_pair choose_rate_buckets(rate_buckets& all, const rated_publis
 
 std::string describe_awaited_limit(const rate_gate& gate) {
   const bool is_of_user = gate.waits_for_user();
-  return fmt::format("its {} may publish {}", is_of_user ? "user" : "account",
+  return std::format("its {} may publish {}", is_of_user ? "user" : "account",
                      rates_text(gate.buckets().at(is_of_user ? 0 : 1)->limit()));
 }
 

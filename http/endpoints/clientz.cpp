@@ -1,9 +1,8 @@
 #include "http/endpoints/clientz.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <cstddef>
+#include <format>
 #include <limits>
 #include <ranges>
 #include <utility>
@@ -112,7 +111,7 @@ result<clientz_options> parse_clientz(const query& params) {
     clients->limit = std::min(clients->limit, max_clientz_depth - clients->offset);
   if (clients->limit > max_clientz_depth - clients->offset)
     return error{errc::malformed,
-                 fmt::format("offset plus limit is above {}; narrow the list with search, acc or "
+                 std::format("offset plus limit is above {}; narrow the list with search, acc or "
                              "server, or read each server's /connz",
                              max_clientz_depth)};
   return clientz_options{std::move(*clients), std::string(params.get("server"))};

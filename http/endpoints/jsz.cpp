@@ -3,9 +3,8 @@
 #include "http/render.hpp"
 #include "http/status/cold_status.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <span>
 
 namespace troupe::http {
@@ -32,7 +31,7 @@ void write_consumer_details(json_writer& w, const jsz_options& options,
 std::string group_label(char kind, const std::string& of,
                         const std::optional<cluster_info>& where) {
   const size_t replicas = where ? where->replicas.size() + (where->leader.empty() ? 0 : 1) : 1;
-  return fmt::format("{}-R{}-{:016x}", kind, std::max<size_t>(replicas, 1),
+  return std::format("{}-R{}-{:016x}", kind, std::max<size_t>(replicas, 1),
                      std::hash<std::string>{}(of));
 }
 

@@ -1,9 +1,8 @@
 #include "http/status/backup_status.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <utility>
 
 #include "http/render.hpp"
@@ -35,7 +34,7 @@ void write_good_run(json_writer& w, uint64_t began, wall_time now) {
 std::string good_run_text(json_value of) {
   if (!of["last_good"].exists()) return "no good run";
   return printable(
-      fmt::format("last good run {} ({} ago)", of["last_good"].text(), of["age"].text()));
+      std::format("last good run {} ({} ago)", of["last_good"].text(), of["age"].text()));
 }
 
 /// What the servers of a cluster know about backups, together.
@@ -133,9 +132,9 @@ std::string backup_status_text(json_value status) {
   out += '\n';
   if (is_cluster)
     for (const json_value server : backup["failed_on"].items())
-      out += fmt::format("{:11}a run on {} has FAILED\n", "", printable(server.text()));
+      out += std::format("{:11}a run on {} has FAILED\n", "", printable(server.text()));
   for (const json_value one : backup["directories"].items())
-    out += fmt::format(
+    out += std::format(
         "{:11}{}: {}; {}\n", "",
         backup_scope_text(one["directory"].text(), one["account"].text(), one["stream"].text()),
         printable(one["state"].text()), good_run_text(one));

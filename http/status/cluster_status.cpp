@@ -1,10 +1,9 @@
 #include "http/status/cluster_status.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <format>
 #include <map>
 #include <set>
 #include <string>
@@ -67,9 +66,9 @@ private:
       return static_cast<std::uint64_t>(progress[name].amount());
     };
     const catch_up_progress told{number("streams"), number("copied"), number("total")};
-    std::string text = fmt::format("Server {} is catching up on {}", go_quote(server),
+    std::string text = std::format("Server {} is catching up on {}", go_quote(server),
                                    observe::format_count(told.streams, "stream"));
-    if (told.total > 0) text += fmt::format(": {}% copied", told.percent());
+    if (told.total > 0) text += std::format(": {}% copied", told.percent());
     work_.push_back({"catch_up", server, std::move(text), told.copied, told.total});
   }
 

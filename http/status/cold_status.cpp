@@ -1,8 +1,7 @@
 #include "http/status/cold_status.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <span>
 #include <utility>
 
@@ -82,7 +81,7 @@ void find_cold_problems(const observe::cold_snapshot& cold, std::vector<finding>
           .patience = cold_patience;
     for (const observe::bad_cold_object& bad : stream.bad_objects)
       add(cold_object_bad, owner + " cannot read cold messages",
-          fmt::format("sequences {} to {} are in {}: {}", bad.first, bad.last, bad.name,
+          std::format("sequences {} to {} are in {}: {}", bad.first, bad.last, bad.name,
                       bad.reason))
           .variant = bad.name;
     for (finding& f : std::span(found).subspan(first)) {

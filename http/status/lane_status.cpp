@@ -1,6 +1,6 @@
 #include "http/status/lane_status.hpp"
 
-#include <fmt/format.h>
+#include <format>
 
 #include "actors/observe/units.hpp"
 
@@ -8,7 +8,7 @@ namespace troupe::http {
 namespace {
 
 std::string stuck_job_text(const observe::lane_snapshot& lane) {
-  return fmt::format("{} began {} ago and makes no progress", lane.oldest_job,
+  return std::format("{} began {} ago and makes no progress", lane.oldest_job,
                      observe::format_span(lane.oldest_age));
 }
 
@@ -19,7 +19,7 @@ void find_lane_problems(lane_list lanes, observe::wall_time now, std::vector<fin
     if (lane.stuck > 0) {
       finding& f = found.emplace_back();
       f.kind = problem_kind::stuck_job;
-      f.title = fmt::format("Lane {} is stuck", lane.name);
+      f.title = std::format("Lane {} is stuck", lane.name);
       f.reason = stuck_job_text(lane);
       f.account = lane.oldest_owner.account;
       f.stream = lane.oldest_owner.stream;
@@ -28,7 +28,7 @@ void find_lane_problems(lane_list lanes, observe::wall_time now, std::vector<fin
     if (lane.failed + lane.refused == 0) continue;
     finding& f = found.emplace_back();
     f.kind = problem_kind::job_failed;
-    f.title = fmt::format("Jobs of lane {} have failed", lane.name);
+    f.title = std::format("Jobs of lane {} have failed", lane.name);
     f.reason = lane.last_error;
     f.when = finding::trigger::counter;
     f.value = lane.failed + lane.refused;

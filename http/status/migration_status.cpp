@@ -1,7 +1,6 @@
 #include "http/status/migration_status.hpp"
 
-#include <fmt/core.h>
-
+#include <format>
 #include <utility>
 
 #include "actors/observe/units.hpp"
@@ -22,10 +21,10 @@ std::string next_migration_step(json_value migration, const observe::migration_r
   const std::string where = server.empty() ? "this server" : server;
   const std::string step = printable(migration.at("/run/step").text());
   if (run.is_running)
-    return fmt::format("a {} is under way on {}{}", run.is_dry_run ? "dry run" : "run", where,
+    return std::format("a {} is under way on {}{}", run.is_dry_run ? "dry run" : "run", where,
                        step.empty() ? "" : ": " + step);
   if (run.failures > 0)
-    return fmt::format("the last run had {}: see the log of {}, and run `troupe migrate` again",
+    return std::format("the last run had {}: see the log of {}, and run `troupe migrate` again",
                        observe::format_count(run.failures, "failure"), where);
   if (run.start != 0 && run.left == 0) return "remove `migrate` from each server, and reload";
   if (migration["nats_servers"].number() == 0)
@@ -76,10 +75,10 @@ std::string migration_status_text(json_value migration) {
   std::string figures =
       "from " + observe::format_count(migration["nats_servers"].number(), "nats-server");
   if (run.moved + run.left > 0)
-    figures += fmt::format(": {} of {} moved, {} left", run.moved,
+    figures += std::format(": {} of {} moved, {} left", run.moved,
                            observe::format_count(run.moved + run.left, "stream"),
                            observe::format_bytes(static_cast<double>(run.bytes_left)));
-  return fmt::format("Migration  {}\n           {}\n", figures,
+  return std::format("Migration  {}\n           {}\n", figures,
                      next_migration_step(migration, run));
 }
 

@@ -1,10 +1,9 @@
 #include "http/status/problem_causes.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <format>
 #include <map>
 #include <set>
 #include <string_view>
@@ -77,7 +76,7 @@ reported_problem problem_without_names(const std::string& server, const problem_
   p.server = server;
   p.kind = kind.name;
   p.severity = kind.severity;
-  p.title = fmt::format("{} of the kind {}", observe::format_count(count, "problem"), kind.name);
+  p.title = std::format("{} of the kind {}", observe::format_count(count, "problem"), kind.name);
   p.reason = "the names stay on that server, whose monitoring port is more private than this one; "
              "a monitoring login without open_to shows them here";
   p.stands_for = count;

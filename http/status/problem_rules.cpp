@@ -1,8 +1,7 @@
 #include "http/status/problem_rules.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <span>
 #include <utility>
 
@@ -38,7 +37,7 @@ std::string consumer_title(const std::string& name, const std::string& stream) {
 }
 
 std::string link_title(std::string_view kind, const std::string& peer) {
-  return fmt::format("The {} link to {}", kind, go_quote(peer));
+  return std::format("The {} link to {}", kind, go_quote(peer));
 }
 
 /// nats-server's reasons speak of a client, also for a link.
@@ -134,10 +133,10 @@ private:
       add(kind::unresponsive, "A part of the server does not answer", node_.failure);
     if (nine_tenths_used(p.descriptors + p.descriptors_reserved, p.descriptors_max))
       add(kind::descriptors_low, "File descriptors are running out",
-          fmt::format("{} of {} are open", p.descriptors, p.descriptors_max)
+          std::format("{} of {} are open", p.descriptors, p.descriptors_max)
               + (p.descriptors_reserved == 0
                      ? ""
-                     : fmt::format("; {} are reserved for JetStream", p.descriptors_reserved)));
+                     : std::format("; {} are reserved for JetStream", p.descriptors_reserved)));
     if (p.log_lines_lost > 0)
       add_counter(kind::log_lines_lost, p.log_lines_lost, "The log loses lines",
                   "its queue was full, or its file or syslog server did not take them");
@@ -288,15 +287,15 @@ private:
     for (const uint64_t cid : std::span(reader.held_cids).first(named)) {
       const auto known = node_.held_names.find(cid);
       if (known == node_.held_names.end() || known->second.empty())
-        list_also(fmt::format("cid {}", cid));
-      else list_also(fmt::format("{} (cid {})", go_quote(known->second.substr(0, 200)), cid));
+        list_also(std::format("cid {}", cid));
+      else list_also(std::format("{} (cid {})", go_quote(known->second.substr(0, 200)), cid));
     }
     if (reader.held_cids.size() > named)
-      list_also(fmt::format("{} more", reader.held_cids.size() - named));
+      list_also(std::format("{} more", reader.held_cids.size() - named));
     if (reader.held_consumers > 0)
-      list_also(fmt::format("{} in this server's JetStream", reader.held_consumers));
+      list_also(std::format("{} in this server's JetStream", reader.held_consumers));
     if (reader.held_elsewhere > 0)
-      list_also(fmt::format("{} on other servers", reader.held_elsewhere));
+      list_also(std::format("{} on other servers", reader.held_elsewhere));
     return list.empty() ? list : "; publishers that it holds: " + list;
   }
 
@@ -355,7 +354,7 @@ private:
     if (!nine_tenths_used(used, limit)) return;
     const bool full = used >= limit - limit / 100; // a limit refuses the message that would pass it
     add(full ? kind::storage_full : kind::storage_low,
-        fmt::format("The {} storage of {} is {}", what, owner, full ? "full" : "nearly full"),
+        std::format("The {} storage of {} is {}", what, owner, full ? "full" : "nearly full"),
         "streams use " + format_bytes(static_cast<double>(used)) + " of a limit of "
             + format_bytes(static_cast<double>(limit)));
   }
@@ -400,14 +399,14 @@ private:
                   "The member of the meta group was restarted", all.meta->restarted.last_error);
     for (const auto& [account, streams] : all.closed_streams)
       add(kind::streams_closed, "The streams of account " + go_quote(account) + " stay closed",
-          fmt::format("the account is unknown or has no JetStream; stored here: {}", streams))
+          std::format("the account is unknown or has no JetStream; stored here: {}", streams))
           .account = account;
     for (const auto& account : all.accounts) {
       const size_t first = found_.size();
       const std::string owner = "account " + go_quote(account.name);
       if (account.info.tiers.empty()) check_quotas(owner, account.info.usage);
       for (const auto& [tier, usage] : account.info.tiers)
-        check_quotas(tier == "R1" ? owner : fmt::format("{} in tier {}", owner, tier), usage);
+        check_quotas(tier == "R1" ? owner : std::format("{} in tier {}", owner, tier), usage);
       for (const auto& status : account.statuses)
         check_supervision(status);
       for (const auto& stream : account.streams)
@@ -441,8 +440,8 @@ private:
       const bool by_count = exceeds(state.messages + 1, config.max_msgs);
       if (by_count || exceeds(state.bytes + state.bytes / state.messages, config.max_bytes))
         add(kind::stream_full, title(" is full and refuses new messages"),
-            by_count ? fmt::format("it has reached max_msgs of {}", config.max_msgs)
-                     : fmt::format("it has reached max_bytes of {}", config.max_bytes));
+            by_count ? std::format("it has reached max_msgs of {}", config.max_msgs)
+                     : std::format("it has reached max_bytes of {}", config.max_bytes));
     }
     const std::string plain_title = title("");
     if (stream.info.mirror) check_origin(*stream.info.mirror, plain_title);
@@ -474,14 +473,14 @@ private:
   void check_options(const std::vector<ignored_option>& ignored, const std::string& owner) {
     if (ignored.empty()) return;
     std::string why = go_quote(ignored.front().key.substr(0, 200)) + " " + ignored.front().why;
-    if (ignored.size() > 1) why += fmt::format(", and {} more have no effect", ignored.size() - 1);
+    if (ignored.size() > 1) why += std::format(", and {} more have no effect", ignored.size() - 1);
     add(kind::option_ignored, owner + " has an option without effect", std::move(why));
   }
 
   void check_jobs(const observe::job_snapshot& jobs, const consumer_config& config,
                   const stream_config& stream, const std::string& owner) {
     const auto setting = [&](std::string_view key) {
-      return fmt::format("{} is {}", key,
+      return std::format("{} is {}", key,
                          go_quote(config.metadata.at(std::string(key)).substr(0, 200)));
     };
     // Letters that wait are a problem of their own.
@@ -497,7 +496,7 @@ private:
 
   void check_progress(const consumer_info& c, const std::string& name) {
     if (c.paused || (c.num_pending == 0 && c.num_ack_pending == 0)) return;
-    const std::string why = fmt::format(
+    const std::string why = std::format(
         "{} messages are undelivered, {} unacknowledged{}", c.num_pending, c.num_ack_pending,
         c.num_waiting == 0 && !c.push_bound ? "; no client asks for more" : "");
     finding& stalled = add(kind::consumer_stalled, name + " makes no progress", why);

@@ -1,10 +1,9 @@
 #include "http/status/replica_rules.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <format>
 #include <string>
 #include <utility>
 
@@ -38,7 +37,7 @@ std::string why_leaderless(const cluster_info& group) {
   const size_t all = group.replicas.size();
   if (count == 0) return "its servers are up, and none has won an election";
   const bool has_majority = (all - count) * 2 > all;
-  return fmt::format(
+  return std::format(
       "{} of its {} servers {} out of reach: {}{}", count, all, count == 1 ? "is" : "are", down,
       has_majority ? "; a server that may have lost data needs all others to elect" : "");
 }
@@ -95,7 +94,7 @@ void check_own_clock(const observe::meta_snapshot& meta, std::vector<finding>& f
                         election_patience);
   else if (meta.clock_error.count() != 0)
     add_cluster_finding(found, problem_kind::clock_skew, "This server's clock is wrong",
-                        fmt::format("it is {} {} the cluster's time, which JetStream goes by",
+                        std::format("it is {} {} the cluster's time, which JetStream goes by",
                                     observe::format_span(std::chrono::abs(meta.clock_error)),
                                     meta.clock_error.count() > 0 ? "ahead of" : "behind"));
 }
@@ -126,7 +125,7 @@ catch_up_progress progress_of_replica(const observe::stream_snapshot& stream) {
 }
 
 std::string progress_text(const catch_up_progress& p) {
-  return p.total == 0 ? "" : fmt::format(", {}% copied", p.percent());
+  return p.total == 0 ? "" : std::format(", {}% copied", p.percent());
 }
 
 void check_replica(const observe::jetstream_account_snapshot& account,
@@ -168,7 +167,7 @@ void check_replica_count(const std::string& account, const observe::stream_snaps
   if (copies >= info.config.num_replicas) return;
   finding& f =
       add_cluster_finding(found, problem_kind::too_few_replicas,
-                          fmt::format("Stream {} has {} of its {} replicas",
+                          std::format("Stream {} has {} of its {} replicas",
                                       go_quote(info.config.name), copies, info.config.num_replicas),
                           "no other server that is up can take one", election_patience);
   f.account = account;
@@ -179,7 +178,7 @@ void add_repair(const observe::stream_incident& repair, std::vector<finding>& fo
   finding& f = add_cluster_finding(
       found, problem_kind::replica_repaired,
       "Stream " + go_quote(repair.stream) + " was repaired on this server",
-      fmt::format("its files were damaged; {} message{} came from the other replicas",
+      std::format("its files were damaged; {} message{} came from the other replicas",
                   repair.messages, repair.messages == 1 ? "" : "s"));
   f.account = repair.account;
   f.stream = repair.stream;
@@ -198,9 +197,9 @@ void add_drop(const observe::stream_incident& drop, std::vector<finding>& found)
 void add_overlap(const observe::stream_overlap& pair, std::vector<finding>& found) {
   finding& f =
       add_cluster_finding(found, problem_kind::subjects_overlap,
-                          fmt::format("Streams {} and {} have subjects that overlap",
+                          std::format("Streams {} and {} have subjects that overlap",
                                       go_quote(pair.stream), go_quote(pair.other_stream)),
-                          fmt::format("both store and confirm the messages that match {} and {}",
+                          std::format("both store and confirm the messages that match {} and {}",
                                       go_quote(pair.subject), go_quote(pair.other_subject)));
   f.account = pair.account;
   f.stream = pair.stream;

@@ -1,8 +1,7 @@
 #include "http/status/status_text.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <vector>
 
@@ -23,7 +22,7 @@ std::string printable(std::string_view text) {
     const decoded_rune r = decode_rune(rest);
     if (is_go_printable(r.rune)) append_rune(out, r.rune);
     else if (r.rune == '\n') out += ' ';
-    else out += fmt::format("\\u{:04x}", static_cast<uint32_t>(r.rune));
+    else out += std::format("\\u{:04x}", static_cast<uint32_t>(r.rune));
     rest.remove_prefix(r.bytes);
   }
   return out;
@@ -37,7 +36,7 @@ std::string printable_at(json_value in, std::string_view path) {
   return printable(in.at(path).text());
 }
 
-std::string whole_text(double n) { return fmt::format("{:.0f}", n); }
+std::string whole_text(double n) { return std::format("{:.0f}", n); }
 std::string whole_at(json_value in, std::string_view path) {
   return whole_text(in.at(path).amount());
 }
@@ -64,7 +63,7 @@ std::string text_table(const text_rows& rows) {
   std::string out = "\n";
   for (const auto& row : rows) {
     for (size_t i = 0; i + 1 < row.size(); ++i)
-      out += fmt::format("{:{}.{}}  ", row[i], widths[i], widest_cell(row[i]));
+      out += std::format("{:{}.{}}  ", row[i], widths[i], widest_cell(row[i]));
     out += row.back();
     out.resize(out.find_last_not_of(' ') + 1);
     out += '\n';
@@ -75,7 +74,7 @@ std::string text_table(const text_rows& rows) {
 std::string headline_text(json_value s) {
   const bool leaving = s["lame_duck"].flag();
   const std::string own = printable_at(s, "/status"), backups = peer_backups_text(s);
-  return fmt::format("{}: {}{}{} (troupe {}, up {})\n", printable_at(s, "/server_name"),
+  return std::format("{}: {}{}{} (troupe {}, up {})\n", printable_at(s, "/server_name"),
                      own == "ok" && !backups.empty() ? "warning" : own,
                      leaving ? ", in lame duck mode" : "", backups, printable_at(s, "/version"),
                      printable_at(s, "/uptime"));
@@ -99,7 +98,7 @@ std::string verdict_text(json_value s) {
   if (cluster.exists()) {
     const double problems =
         static_cast<double>(cluster["problems"].items().size()) + cluster["unlisted"].amount();
-    out = fmt::format("Cluster {}: {}, {} on {}", printable_at(s, "/cluster"),
+    out = std::format("Cluster {}: {}, {} on {}", printable_at(s, "/cluster"),
                       printable_at(cluster, "/status"),
                       format_count(static_cast<uint64_t>(problems), "problem"),
                       count_at(cluster, "/servers", "server"));
@@ -114,7 +113,7 @@ std::string verdict_text(json_value s) {
 std::string cluster_figures_text(json_value cluster) {
   if (!cluster.exists()) return {};
   const json_value rates = cluster["client_rates"];
-  return fmt::format("Cluster    {}, {}; each second clients send {}, {} and get {}, {}\n",
+  return std::format("Cluster    {}, {}; each second clients send {}, {} and get {}, {}\n",
                      count_at(cluster, "/connections", "connection"),
                      count_at(cluster, "/subscriptions", "subscription"),
                      count_at(rates, "/in_msgs", "message"), bytes_at(rates, "/in_bytes"),
@@ -123,29 +122,29 @@ std::string cluster_figures_text(json_value cluster) {
 
 std::string level_text(json_value js) {
   if (js.at("/releases/level").amount() == 0) return {};
-  const std::string level = fmt::format("Protocol   level {}", whole_at(js, "/releases/level"));
+  const std::string level = std::format("Protocol   level {}", whole_at(js, "/releases/level"));
   if (js.at("/releases/upgrade/level").amount() == 0) return level + '\n';
   const std::string obstacle = printable_at(js, "/releases/upgrade/obstacle");
   if (!obstacle.empty()) return level + "; an upgrade is under way: " + obstacle + '\n';
-  return fmt::format("{}; `troupe cluster upgrade` raises it to {}\n", level,
+  return std::format("{}; `troupe cluster upgrade` raises it to {}\n", level,
                      whole_at(js, "/releases/upgrade/level"));
 }
 
 std::string jetstream_text(json_value js) {
-  std::string out = fmt::format(
+  std::string out = std::format(
       "JetStream  {}, {}, files {} of {}, memory {} of {}\n", count_at(js, "/streams", "stream"),
       count_at(js, "/consumers", "consumer"), bytes_at(js, "/storage"),
       bytes_at(js, "/max_storage"), bytes_at(js, "/memory"), bytes_at(js, "/max_memory"));
   if (js.at("/cluster/servers").amount() > 0) {
     const std::string leader = printable_at(js, "/cluster/meta_leader");
     out +=
-        fmt::format("Replicas   on {}, {} down; {}\n", count_at(js, "/cluster/servers", "server"),
+        std::format("Replicas   on {}, {} down; {}\n", count_at(js, "/cluster/servers", "server"),
                     whole_at(js, "/cluster/servers_down"),
                     leader.empty() ? "no meta leader" : "the meta leader is " + leader);
     out += level_text(js);
   }
   if (const json_value cold = js["cold_storage"]; cold.exists())
-    out += fmt::format("Cold       {} in {}; {} are local, {} wait for their upload\n",
+    out += std::format("Cold       {} in {}; {} are local, {} wait for their upload\n",
                        bytes_at(cold, "/cold_bytes"), printable_at(cold, "/url"),
                        bytes_at(cold, "/local_bytes"), bytes_at(cold, "/backlog_bytes"));
   const std::string interval = printable_at(js, "/sync_interval");
@@ -156,14 +155,14 @@ std::string jetstream_text(json_value js) {
 }
 
 std::string figures_text(json_value s) {
-  std::string out = fmt::format(
+  std::string out = std::format(
       "\nClients    {}, {}, {}\nProcess    {:.1f}% of a core, {}, {} of {} descriptors\n",
       count_at(s, "/connections", "connection"), count_at(s, "/subscriptions", "subscription"),
       count_at(s, "/slow_consumers", "slow consumer"), s.at("/cpu").amount(), bytes_at(s, "/mem"),
       whole_at(s, "/descriptors"), whole_at(s, "/max_descriptors"));
   if (const json_value js = s["jetstream"]; js.exists()) out += jetstream_text(js);
   return out + backup_status_text(s) + migration_status_text(s["migration"])
-         + fmt::format("Traffic    in {}, {}; out {}, {}\n", count_at(s, "/in_msgs", "message"),
+         + std::format("Traffic    in {}, {}; out {}, {}\n", count_at(s, "/in_msgs", "message"),
                        bytes_at(s, "/in_bytes"), count_at(s, "/out_msgs", "message"),
                        bytes_at(s, "/out_bytes"))
          + cluster_figures_text(cluster_of(s));
@@ -175,7 +174,7 @@ std::pair<std::string, double> counted_problems(json_value s) {
   double total = 0;
   for (const problem_kind_info& kind : problem_kinds) {
     const double n = s.at("/problem_counts/" + std::string(kind.name)).amount();
-    if (n > 0) text += fmt::format("{}{}: {:.0f}", text.empty() ? "" : ", ", kind.name, n);
+    if (n > 0) text += std::format("{}{}: {:.0f}", text.empty() ? "" : ", ", kind.name, n);
     total += n;
   }
   return {text, total};
@@ -184,16 +183,16 @@ std::pair<std::string, double> counted_problems(json_value s) {
 std::string problem_details_text(json_value p, bool names_servers) {
   std::string out;
   const auto add = [&](std::string_view label, const std::string& text) {
-    if (!text.empty()) out += fmt::format("  {:8} {}\n", label, text);
+    if (!text.empty()) out += std::format("  {:8} {}\n", label, text);
   };
   if (names_servers) add("seen by", joined_texts(p["servers"]));
   const std::string events =
       p["count"].amount() > 0
-          ? fmt::format(", {}: {}", printable_at(p, "/counts"), whole_at(p, "/count"))
+          ? std::format(", {}: {}", printable_at(p, "/counts"), whole_at(p, "/count"))
           : "";
   if (p["since"].exists())
     add("since",
-        fmt::format("{} ({} ago){}", printable_at(p, "/since"), printable_at(p, "/age"), events));
+        std::format("{} ({} ago){}", printable_at(p, "/since"), printable_at(p, "/age"), events));
   add("account", printable_at(p, "/account"));
   if (p["cid"].amount() > 0)
     add("cid", whole_at(p, "/cid") + (names_servers ? " on " + printable_at(p, "/server") : ""));
@@ -225,12 +224,12 @@ std::string problems_text(json_value s, bool brief) {
   std::string out;
   for (const json_value p : listed) {
     if (!brief || out.empty()) out += '\n';
-    out += fmt::format("{:10} {}{}\n", printable_at(p, "/severity"), printable_at(p, "/title"),
+    out += std::format("{:10} {}{}\n", printable_at(p, "/severity"), printable_at(p, "/title"),
                        brief && names_servers ? " (" + joined_texts(p["servers"]) + ")" : "");
     if (!brief) out += problem_details_text(p, names_servers);
   }
   const double more = total - static_cast<double>(listed.size());
-  return more > 0 ? out + fmt::format("and {:.0f} more\n", more) : out;
+  return more > 0 ? out + std::format("and {:.0f} more\n", more) : out;
 }
 
 std::string peers_text(json_value s) {
@@ -281,7 +280,7 @@ std::string connections_text(json_value before, json_value now, double seconds) 
 std::string busy_text(json_value s, size_t limit) {
   if (!s["busy"].exists()) return "\nThis server's release does not report its busiest actors.\n";
   const auto share = [](json_value of) {
-    return fmt::format("{:.1f}%", 100 * of["share"].amount());
+    return std::format("{:.1f}%", 100 * of["share"].amount());
   };
   text_rows actors{{"CORE", "MSGS/S", "QUEUE", "REACTOR", "ACCOUNT", "KIND", "NAME"}};
   for (const json_value a : s.at("/busy/actors").items())
@@ -295,7 +294,7 @@ std::string busy_text(json_value s, size_t limit) {
     accounts.push_back({share(a), printable_at(a, "/account")});
   for (text_rows* rows : {&actors, &accounts})
     rows->resize(std::min(rows->size(), limit + 1));
-  std::string out = fmt::format("Reactors   {} of a core; longest turn {}", share(s["busy"]),
+  std::string out = std::format("Reactors   {} of a core; longest turn {}", share(s["busy"]),
                                 printable_at(s, "/longest_turn"));
   if (const json_value by = s["longest_turn_actor"]; by.exists()) {
     const std::string kind = printable_at(by, "/kind"), name = printable_at(by, "/name");
@@ -340,7 +339,7 @@ result<status_report> report_top(const top_sample& before, const top_sample& now
   out.critical = s.at("/status").text() == "critical";
   const auto shown = [&](const std::string& name) { return rate("client_traffic/" + name); };
   out.text = headline_text(s) + verdict_text(s) + problems_text(s, true) + figures_text(s)
-             + fmt::format("Per second in {:.0f} messages, {}; out {:.0f} messages, {}\n",
+             + std::format("Per second in {:.0f} messages, {}; out {:.0f} messages, {}\n",
                            shown("in_msgs"), format_bytes(shown("in_bytes")), shown("out_msgs"),
                            format_bytes(shown("out_bytes")))
              + (now.actors > 0 ? busy_text(s, now.actors)

@@ -1,9 +1,8 @@
 #include "http/status/stop_rule.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <cstddef>
+#include <format>
 #include <utility>
 
 namespace troupe::http {
@@ -62,7 +61,7 @@ std::optional<stop_objection> object_to_stop(const hosted_group& group,
                : objection(stop_effect::offline, stop_verdict::no, "has only one replica");
   const std::size_t majority = led.voters.size() / 2 + 1;
   if (others.current >= majority) return std::nullopt;
-  std::string text = fmt::format("needs {} of its {} servers and would have {}", majority,
+  std::string text = std::format("needs {} of its {} servers and would have {}", majority,
                                  led.voters.size(), others.current);
   if (others.absent.empty()) return objection(effect, stop_verdict::no, text);
   text += " (" + others.absent + ")";

@@ -1,8 +1,7 @@
 #include "http/status/stop_text.hpp"
 
-#include <fmt/core.h>
-
 #include <cstdint>
+#include <format>
 #include <vector>
 
 #include "http/status/status_text.hpp"
@@ -40,11 +39,11 @@ result<stop_report> report_stop(std::string_view stopz) {
   }
   const std::vector<json_value> groups = page["groups"].items();
   for (const json_value& group : groups)
-    out.text += fmt::format("  {:<9}  {}: {}\n", printable(group["effect"].text()),
+    out.text += std::format("  {:<9}  {}: {}\n", printable(group["effect"].text()),
                             printable(group["reason"].text()),
                             stop_advice(group["verdict"].text(), group["effect"].text()));
   if (const std::uint64_t total = page["total"].number(); total > groups.size())
-    out.text += fmt::format("  and {} more\n", total - groups.size());
+    out.text += std::format("  and {} more\n", total - groups.size());
   out.json = page.json();
   return out;
 }

@@ -1,8 +1,7 @@
 #include "http/status/store_rules.hpp"
 
-#include <fmt/core.h>
-
 #include <chrono>
+#include <format>
 #include <string>
 #include <utility>
 
@@ -30,7 +29,7 @@ finding loss_finding(const observe::stream_loss& loss) {
   std::string reason = "the report is " + loss.report;
   if (!loss.write_error.empty()) reason += ", which cannot be written: " + loss.write_error;
   if (loss.messages > 0)
-    reason = fmt::format("damage on the disk has cost {} (sequence {}); {}",
+    reason = std::format("damage on the disk has cost {} (sequence {}); {}",
                          observe::format_count(loss.messages, "message"), loss.sequences, reason);
   finding f = store_finding(problem_kind::messages_lost,
                             "Stream " + go_quote(loss.stream) + " has lost messages", reason);
@@ -60,7 +59,7 @@ finding quarantine_finding(const std::string& path) {
 
 finding log_finding(const std::vector<std::string>& files) {
   return store_finding(problem_kind::log_damaged, "The log of this server's replicas was damaged",
-                       fmt::format("the quarantine has {} of it, such as {}",
+                       std::format("the quarantine has {} of it, such as {}",
                                    observe::format_count(files.size(), "file"), files.front()));
 }
 
@@ -70,7 +69,7 @@ finding import_finding(const observe::unimported_streams& streams) {
     return store_finding(kind, "Streams of nats-server may not be served",
                          streams.folder + " cannot be compared with this store: " + streams.error);
   return store_finding(kind, "Streams of nats-server are not served",
-                       fmt::format("{} has {} to import; store_dir is {}", streams.folder,
+                       std::format("{} has {} to import; store_dir is {}", streams.folder,
                                    observe::format_count(streams.count, "stream"),
                                    streams.store_dir));
 }
@@ -94,7 +93,7 @@ void check_syncs(const storage::sync_figures& syncs, std::vector<finding>& found
   if (syncs.recent_busy * 2 < window || syncs.recent.mean() < slow_sync) return;
   finding f = store_finding(
       problem_kind::disk_slow, "Publishers mostly wait for the disk",
-      fmt::format("a sync takes {}, and the disk syncs {}% of the time; without a sync_interval "
+      std::format("a sync takes {}, and the disk syncs {}% of the time; without a sync_interval "
                   "each PubAck waits for one",
                   observe::format_span(syncs.recent.mean()), syncs.recent_busy * 100 / window));
   f.patience = slow_disk_patience;

@@ -1,7 +1,7 @@
 // A stream whose store misses pages gives the same answers as one whose store has them all.
-#include <fmt/core.h>
 
 #include <cstdint>
+#include <format>
 #include <functional>
 #include <optional>
 #include <random>
@@ -44,7 +44,7 @@ struct paging_stream final : stream_port, consumer_listener, delivery_sink {
   void on_removed(consumer_core&) override {}
   bool send(const delivery& what) override {
     const ack_subject about = *parse_ack_subject(what.reply);
-    delivered += fmt::format("{} and {} more;", about.stream_seq, about.pending);
+    delivered += std::format("{} and {} more;", about.stream_seq, about.pending);
     return true;
   }
 
@@ -70,7 +70,7 @@ struct paging_stream final : stream_port, consumer_listener, delivery_sink {
     consumer_core* const from = set->find(name);
     if (from == nullptr) return {};
     set->set_committed(f.core->store().totals().last);
-    from->on_pull("inbox", fmt::format(R"({{"no_wait":true,"batch":{}}})", batch), f.now);
+    from->on_pull("inbox", std::format(R"({{"no_wait":true,"batch":{}}})", batch), f.now);
     for (;;) {
       int64_t budget = INT64_MAX;
       const delivery_step step = from->deliver(*this, budget, f.now);
@@ -117,7 +117,7 @@ private:
   }
   std::string subject() {
     const uint64_t n = pick(12);
-    return fmt::format("k.{}.{}", n / 4, n % 4);
+    return std::format("k.{}.{}", n / 4, n % 4);
   }
   std::string filter() {
     return std::vector<std::string>{">", "k.1.*", "k.*.2", "none.*", subject()}.at(pick(5));
@@ -139,11 +139,11 @@ private:
     const std::string of = filter();
     const uint64_t what = pick(8), at = sequence();
     if (what == 0)
-      return s_.ask(api_call::stream_purge, fmt::format(R"({{"filter":"{}","seq":{}}})", of, at));
+      return s_.ask(api_call::stream_purge, std::format(R"({{"filter":"{}","seq":{}}})", of, at));
     if (what == 1)
-      return s_.ask(api_call::stream_purge, fmt::format(R"({{"filter":"{}","keep":9}})", of));
+      return s_.ask(api_call::stream_purge, std::format(R"({{"filter":"{}","keep":9}})", of));
     return s_.ask(api_call::message_delete,
-                  fmt::format(R"({{"seq":{},"no_erase":{}}})", at, what % 2 == 0));
+                  std::format(R"({{"seq":{},"no_erase":{}}})", at, what % 2 == 0));
   }
 
   std::string get() {
@@ -151,15 +151,15 @@ private:
     const uint64_t what = pick(8), at = sequence();
     if (what == 0)
       return s_.ask(api_call::stream_info,
-                    fmt::format(R"({{"subjects_filter":"{}","deleted_details":true}})", of));
+                    std::format(R"({{"subjects_filter":"{}","deleted_details":true}})", of));
     const std::vector<std::string> bodies{
-        fmt::format(R"({{"seq":{}}})", at),
-        fmt::format(R"({{"last_by_subj":"{}"}})", of),
-        fmt::format(R"({{"seq":{},"next_by_subj":"{}"}})", at, of),
-        fmt::format(R"({{"start_time":"{}","next_by_subj":"{}"}})", since, of),
-        fmt::format(R"({{"seq":{},"next_by_subj":"{}","batch":9}})", at, of),
-        fmt::format(R"({{"multi_last":["{}"],"up_to_seq":{}}})", of, at),
-        fmt::format(R"({{"multi_last":["{}"],"up_to_time":"{}"}})", of, since)};
+        std::format(R"({{"seq":{}}})", at),
+        std::format(R"({{"last_by_subj":"{}"}})", of),
+        std::format(R"({{"seq":{},"next_by_subj":"{}"}})", at, of),
+        std::format(R"({{"start_time":"{}","next_by_subj":"{}"}})", since, of),
+        std::format(R"({{"seq":{},"next_by_subj":"{}","batch":9}})", at, of),
+        std::format(R"({{"multi_last":["{}"],"up_to_seq":{}}})", of, at),
+        std::format(R"({{"multi_last":["{}"],"up_to_time":"{}"}})", of, since)};
     return s_.ask(what == 1 ? api_call::message_get : api_call::direct_get, bodies.at(what - 1));
   }
 
@@ -172,11 +172,11 @@ private:
     if (what != 3) return s_.pull(name, 1 + pick(5));
     const std::vector<std::string> starts{
         R"("all")", R"("last")", R"("last_per_subject")",
-        fmt::format(R"("by_start_sequence","opt_start_seq":{})", at),
-        fmt::format(R"("by_start_time","opt_start_time":"{}")", since)};
+        std::format(R"("by_start_sequence","opt_start_seq":{})", at),
+        std::format(R"("by_start_time","opt_start_time":"{}")", since)};
     s_.call("DELETE.S." + name, {});
     return s_.call("CREATE.S." + name,
-                   fmt::format(R"({{"stream_name":"S","config":{{"ack_policy":"explicit",)"
+                   std::format(R"({{"stream_name":"S","config":{{"ack_policy":"explicit",)"
                                R"("filter_subject":"{}","deliver_policy":{}}}}})",
                                of, starts.at(pick(starts.size()))));
   }
@@ -446,7 +446,7 @@ TEST_CASE("stream paging: a source keeps its consumer and its order while a copy
   REQUIRE(sources.inboxes().size() == 1);
   const std::string inbox = *sources.inboxes().begin();
   const auto deliver = [&](int n) {
-    sources.on_message(inbox, {"a", fmt::format("$JS.ACK.O.c.1.{0}.{0}.1.9", n), "", "x"}, f.now,
+    sources.on_message(inbox, {"a", std::format("$JS.ACK.O.c.1.{0}.{0}.1.9", n), "", "x"}, f.now,
                        f.out);
   };
   deliver(1);

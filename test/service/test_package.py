@@ -115,7 +115,7 @@ class Package(unittest.TestCase):
     def machine(self) -> Machine:
         machine = Machine(self, self.folder, os.environ.get("ROOT", "/"))
         # The libraries that the package brings are found there, and not because the server was built here.
-        machine.run("bash", "-c", "rm -f /usr/lib/*/lib{caf_core,cjose,fmt,simdjson,sodium}.so.*")
+        machine.run("bash", "-c", "rm -f /usr/lib/*/lib{caf_core,cjose,simdjson,sodium}.so.*")
         machine.run("bash", "-e", "-c", ONLY_DEBIANS_RUNTIME)
         return machine
 

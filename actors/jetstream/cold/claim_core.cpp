@@ -1,8 +1,7 @@
 #include "actors/jetstream/cold/claim_core.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 
 namespace troupe::jetstream {
 namespace {
@@ -101,7 +100,7 @@ result<void> claim_core::plan_claim(const claim_state& state, claim_owner owner,
   if (owner.id == 0) owner.id = random | 1;
   const auto sealed = reseal(std::move(owner), rules_.keys);
   if (!sealed) return sealed.error();
-  const std::string name = fmt::format("{:016x}", random);
+  const std::string name = std::format("{:016x}", random);
   steps_.emplace_back(
       claim_named{name, state.announced.empty() ? "" : state.announced.back(), *sealed});
   steps_.emplace_back(write{name, *sealed});

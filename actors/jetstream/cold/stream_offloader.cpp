@@ -285,7 +285,7 @@ void stream_offloader::read_batch() {
       upload_->messages.skip();
       return read_batch();
     }
-    end_step(error{errc::io_failed, fmt::format("message {} cannot be read: {}", value(unread),
+    end_step(error{errc::io_failed, std::format("message {} cannot be read: {}", value(unread),
                                                 how->error().context)});
   });
 }

@@ -270,7 +270,7 @@ void consumer_actor::report_letters(const letter_trouble& trouble) const {
   };
   if (trouble.failures > 0)
     report(trouble.failures, "wait",
-           fmt::format("{} for {}: {}", observe::format_count(trouble.waiting, "letter"),
+           std::format("{} for {}: {}", observe::format_count(trouble.waiting, "letter"),
                        trouble.subject.substr(0, 200), trouble.cause));
   report(trouble.lost, "are lost", "their stream has removed them before another one had them");
 }

@@ -122,7 +122,7 @@ std::string advice_on_owner_of(const std::filesystem::path& path) {
   if (::stat(path.c_str(), &about) != 0 || about.st_uid == ::geteuid()
       || ::access(path.c_str(), R_OK | W_OK) == 0 || errno != EACCES)
     return {};
-  return fmt::format(
+  return std::format(
       ". \"{}\" belongs to uid {}, and this server runs as uid {}. Run `chown -R {}` "
       "on the store's folder or volume, or run the server as uid {}",
       path.string(), about.st_uid, ::geteuid(), ::geteuid(), about.st_uid);

@@ -1,8 +1,7 @@
 #include "actors/jetstream/migrate/comparison_core.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <string_view>
 
@@ -25,14 +24,14 @@ std::string moved_messages_difference(const foreign_stream& theirs, const copy_r
   const stream_config& config = theirs.config;
   const foreign_state &here = ours.info.state, &there = theirs.state;
   if (here.last < copy.last)
-    return fmt::format("Troupe serves it only up to sequence {}", here.last);
+    return std::format("Troupe serves it only up to sequence {}", here.last);
   if (here.last > copy.last || stores_by_itself(config) || config.max_age.count() > 0
       || config.allow_msg_ttl)
     return {};
   if (config.retention == retention_policy::limits)
     return here.messages == there.messages && here.bytes == there.bytes
                ? ""
-               : fmt::format("Troupe has {} messages with {} bytes, and nats-server {} with {}",
+               : std::format("Troupe has {} messages with {} bytes, and nats-server {} with {}",
                              here.messages, here.bytes, there.messages, there.bytes);
   for (const failed_jobs& jobs : copy.failed) {
     if (here.messages >= jobs.kept) continue;
@@ -60,7 +59,7 @@ std::string moved_consumer_difference(const moved_consumer& theirs, const foreig
       && here.floor.stream >= std::min(there.floor.stream, last)
       && (config->is_push() || here.delivered.consumer == there.delivered.consumer))
     return {};
-  return fmt::format("has {} deliveries up to sequence {} and the ack floor {}; at nats-server {}, "
+  return std::format("has {} deliveries up to sequence {} and the ack floor {}; at nats-server {}, "
                      "{} and {}",
                      here.delivered.consumer, here.delivered.stream, here.floor.stream,
                      there.delivered.consumer, there.delivered.stream, there.floor.stream);
@@ -70,7 +69,7 @@ std::string moved_consumer_difference(const moved_consumer& theirs, const foreig
 
 std::string late_messages(const foreign_stream& theirs, std::uint64_t last) {
   if (stores_by_itself(theirs.config) || theirs.state.last <= last) return {};
-  return fmt::format("nats-server has stored the sequences {} to {} after the copy. Troupe "
+  return std::format("nats-server has stored the sequences {} to {} after the copy. Troupe "
                      "LACKS them; read them there with `nats stream get`",
                      last + 1, theirs.state.last);
 }

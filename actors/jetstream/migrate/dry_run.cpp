@@ -1,9 +1,8 @@
 #include "actors/jetstream/migrate/dry_run.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <mutex>
 #include <utility>
 
@@ -38,7 +37,7 @@ public:
     const auto positions = find_positions(theirs_.config().retention, *consumers,
                                           remote_index(api_, *now, run_.journal), cluster_time());
     if (!positions) return positions.error();
-    dry_run_result out{fmt::format("{}, {}, {}{}",
+    dry_run_result out{std::format("{}, {}, {}{}",
                                    observe::format_count(now->state.messages, "message"),
                                    observe::format_bytes(static_cast<double>(now->state.bytes)),
                                    observe::format_count(consumers->size(), "consumer"),

@@ -1,8 +1,7 @@
 #include "actors/jetstream/migrate/failed_jobs_core.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <utility>
 
@@ -253,25 +252,25 @@ std::vector<move_remark> position_remarks(std::span<const repeated_messages> rep
   std::vector<move_remark> out;
   for (const repeated_messages& one : repeats)
     out.push_back(
-        {fmt::format("consumer {} gets {} again that it has acknowledged", go_quote(one.consumer),
+        {std::format("consumer {} gets {} again that it has acknowledged", go_quote(one.consumer),
                      messages(one.count)),
-         fmt::format("Its {} has no ack, and nats-server does not tell which later ones have. "
+         std::format("Its {} has no ack, and nats-server does not tell which later ones have. "
                      "Acknowledge or terminate its open deliveries",
-                     one.oldest > 0 ? fmt::format("delivery of sequence {}", one.oldest)
+                     one.oldest > 0 ? std::format("delivery of sequence {}", one.oldest)
                                     : "oldest delivery")});
   for (const failed_jobs& one : failed) {
     const std::string consumer = "consumer " + go_quote(one.consumer);
     if (one.awaited > 0)
-      out.push_back({fmt::format("{} keeps {} as failed that it may have acknowledged", consumer,
+      out.push_back({std::format("{} keeps {} as failed that it may have acknowledged", consumer,
                                  messages(one.awaited)),
                      "nats-server does not name its failed jobs, and other consumers still need "
                      "those messages. Let them catch up"});
     if (one.shared > 0)
-      out.push_back({fmt::format("{} keeps {} as failed that may have failed at another consumer "
+      out.push_back({std::format("{} keeps {} as failed that may have failed at another consumer "
                                  "only: nats-server does not tell",
                                  consumer, messages(one.shared))});
     if (one.unnamed > 0)
-      out.push_back({fmt::format("{} may have up to {} that nats-server does not name. The stream "
+      out.push_back({std::format("{} may have up to {} that nats-server does not name. The stream "
                                  "keeps them, but they become dead letters only after a move with "
                                  "a stop",
                                  consumer, observe::format_count(one.unnamed, "failed job"))});

@@ -1,9 +1,8 @@
 #include "actors/jetstream/migrate/foreign_api.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <utility>
 
 #include "actors/reactor/machine_port.hpp"
@@ -113,7 +112,7 @@ foreign_api::next_messages(const std::string& stream, std::span<const std::uint6
 result<void> foreign_api::begin_snapshot(const std::string& stream,
                                          const std::string& deliver_subject) {
   const std::string body =
-      fmt::format(R"({{"deliver_subject":"{}","no_consumers":true}})", deliver_subject);
+      std::format(R"({{"deliver_subject":"{}","no_consumers":true}})", deliver_subject);
   return foreign_outcome(ask({"STREAM.SNAPSHOT." + stream, body, after_silence::fail}));
 }
 

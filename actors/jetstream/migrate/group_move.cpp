@@ -1,10 +1,9 @@
 #include "actors/jetstream/migrate/group_move.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <format>
 #include <utility>
 
 #include "actors/jetstream/migrate/comparison_core.hpp"
@@ -71,7 +70,7 @@ public:
       while (!run_.journal.is_interrupted() && !run_.port.is_stopping() && is_growing(one))
         run_.port.pause(5 * look_every);
       const std::string figures =
-          fmt::format("{} up to sequence {}, {}{}; paused for {}{}",
+          std::format("{} up to sequence {}, {}{}; paused for {}{}",
                       observe::format_count(one.report.messages, "message"), one.report.last,
                       observe::format_count(one.consumers.size(), "consumer"),
                       failed_jobs_text(one.report.failed), observe::format_span(pause_),
@@ -152,7 +151,7 @@ private:
         || std::ranges::none_of(members_, &foreign_side::is_marked, &member::theirs))
       return {};
     return error{errc::unavailable,
-                 fmt::format("its last move has broken off, and server {} may have a complete "
+                 std::format("its last move has broken off, and server {} may have a complete "
                              "copy. Start that server, or remove it from the cluster",
                              go_quote(session_.absent_server()))};
   }
@@ -191,8 +190,8 @@ private:
       run_.journal.set_progress(
           label_of(one)
           + (now->is_following
-                 ? fmt::format(": {} behind", observe::format_count(now->behind, "message"))
-                 : fmt::format(": {} of {} copied",
+                 ? std::format(": {} behind", observe::format_count(now->behind, "message"))
+                 : std::format(": {} of {} copied",
                                observe::format_bytes(static_cast<double>(now->bytes)),
                                observe::format_bytes(static_cast<double>(one.bytes)))));
       // The figure falls during a round; only that at its start tells whether the copy gains.
@@ -310,7 +309,7 @@ private:
       if (auto ok = check_interrupt(); !ok) return ok;
     if (steady_now() - one.checked_at < check_holders_every) return {};
     run_.journal.set_progress(
-        fmt::format("{}: waiting for {}; see `troupe status`", label_of(one), for_what));
+        std::format("{}: waiting for {}; see `troupe status`", label_of(one), for_what));
     result<void> alive = session_.check_holders(one.holders, {one.theirs.name(), {}, {}});
     one.checked_at = steady_now();
     return alive;

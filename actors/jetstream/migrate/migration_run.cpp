@@ -1,9 +1,8 @@
 #include "actors/jetstream/migrate/migration_run.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <set>
 #include <utility>
 
@@ -76,7 +75,7 @@ private:
       if (!one.is_up)
         is_blocked_ |=
             !run_.accepts({}, {},
-                          fmt::format("server {} is down, and would hold no traffic if it "
+                          std::format("server {} is down, and would hold no traffic if it "
                                       "returned during a pause. Start it",
                                       go_quote(one.name)));
     if (!run_.node.reaches_origin())
@@ -105,7 +104,7 @@ private:
     if (!is_release_at_least(of.server.version, 2, 11))
       return error{
           errc::unavailable,
-          fmt::format("nats-server {} has release {}, which cannot pause consumers. Upgrade "
+          std::format("nats-server {} has release {}, which cannot pause consumers. Upgrade "
                       "it to 2.11 or later, or move with a stop",
                       go_quote(of.server.name), of.server.version)};
     const auto accounts = ask_server(run_, of.id, ".JSZ", R"({"accounts":true,"limit":1000000})",
@@ -179,7 +178,7 @@ private:
     for (const std::string& origin : group.unsafe_origins)
       if (!run_.accepts(
               account, names.back(),
-              fmt::format(
+              std::format(
                   "it copies {} of another account or domain. Unless that has the "
                   "retention `limits`, both sides would take its messages. Move with a stop",
                   go_quote(origin))))
@@ -249,7 +248,7 @@ private:
         if (import.filter_there(subject))
           return run_.accepts(
               one.account, name,
-              fmt::format("it stores {} of account {}, which is LOST during the pause. "
+              std::format("it stores {} of account {}, which is LOST during the pause. "
                           "Stop those publishers",
                           go_quote(import.from), go_quote(import.exporter)));
     return true;
@@ -280,12 +279,12 @@ private:
   }
 
   void summarize() const {
-    std::string text = fmt::format("Streams: {} moved now, {} before, {} left at nats-server",
+    std::string text = std::format("Streams: {} moved now, {} before, {} left at nats-server",
                                    moved_, earlier_, left_);
     if (left_ == 0 && run_.journal.progress().failures == 0)
       text += ". Remove `migrate` from each server, and reload";
     if (left_ > 0 && run_.options.is_dry_run)
-      text += fmt::format(". A user who connects to nats-server during the run, and may subscribe "
+      text += std::format(". A user who connects to nats-server during the run, and may subscribe "
                           "to `{}>`, could read the transfer",
                           migration_inbox_prefix);
     run_.journal.add({run_event::kind::summary,

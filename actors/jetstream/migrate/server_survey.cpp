@@ -1,9 +1,8 @@
 #include "actors/jetstream/migrate/server_survey.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <map>
 #include <set>
 #include <utility>
@@ -57,9 +56,9 @@ std::string unheld_traffic(const foreign_server& of, bool is_member, bool is_nat
   const std::string links = observe::format_count(of.leaf_nodes, "leaf node") + " and "
                             + observe::format_count(of.gateways, "gateway");
   if (is_member)
-    return fmt::format("server {} has {}, whose traffic cannot be held. Disconnect them",
+    return std::format("server {} has {}, whose traffic cannot be held. Disconnect them",
                        go_quote(of.name), links);
-  return fmt::format("{} {} has {}, {}, whose traffic cannot be held. Move them to {}",
+  return std::format("{} {} has {}, {}, whose traffic cannot be held. Move them to {}",
                      is_nats_server ? "nats-server" : "server", go_quote(of.name),
                      observe::format_count(of.clients, "client"), links,
                      is_nats_server ? "Troupe" : "a server of this JetStream cluster");
@@ -114,7 +113,7 @@ result<server_survey> survey_servers(const run_parts& run) {
     if (!server && members.contains(id)) continue;
     std::string risk =
         server ? unheld_traffic(*server, members.contains(id), is_nats_server)
-               : fmt::format("server {} does not answer this one, so its clients are unknown. "
+               : std::format("server {} does not answer this one, so its clients are unknown. "
                              "Connect them by a route",
                              go_quote(id));
     if (!risk.empty()) out.risks.push_back(std::move(risk));

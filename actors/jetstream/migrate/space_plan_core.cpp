@@ -1,8 +1,7 @@
 #include "actors/jetstream/migrate/space_plan_core.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <functional>
 #include <limits>
 #include <utility>
@@ -42,7 +41,7 @@ void space_plan_core::add_server(json_value statusz) {
 void space_plan_core::add_account(const std::string& name, const json_value& info) {
   if (!info["tiers"].exists()) return add_share({name, 0}, info);
   for (std::int64_t replicas = 1; replicas <= highest_room_tier; ++replicas)
-    if (const json_value tier = info["tiers"][fmt::format("R{}", replicas)]; tier.exists())
+    if (const json_value tier = info["tiers"][std::format("R{}", replicas)]; tier.exists())
       add_share({name, replicas}, tier);
 }
 
@@ -83,7 +82,7 @@ result<void> space_plan_core::take(const std::string& account, const stream_conf
     const space left = own->second.room[kind];
     if (own->second.streams < 1) return lack_of_room("raise `max_streams` of its account");
     if (!account_has_room(account, stream, bytes))
-      return lack_of_room(fmt::format("it takes {} of its account, which has {} left. Raise that",
+      return lack_of_room(std::format("it takes {} of its account, which has {} left. Raise that",
                                       observe::format_bytes(need.unused * copies),
                                       observe::format_bytes(std::max(left.unused, 0.0))));
     if (reserved > std::max(left.unreserved, 0.0))
@@ -99,7 +98,7 @@ result<void> space_plan_core::take(const std::string& account, const stream_conf
       chosen.push_back(&one[kind]);
   if (chosen.size() < wanted)
     return lack_of_room(
-        fmt::format("it needs {} on {}, and finds that on {}. Raise {}",
+        std::format("it needs {} on {}, and finds that on {}. Raise {}",
                     observe::format_bytes(std::max(need.unused, need.unreserved)),
                     observe::format_count(wanted, "server"), chosen.size(),
                     kind == 1 ? "`max_memory_store`" : "`max_file_store`, or free the disks"));

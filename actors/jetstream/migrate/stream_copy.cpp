@@ -1,8 +1,7 @@
 #include "actors/jetstream/migrate/stream_copy.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <numeric>
 #include <set>
 #include <utility>
@@ -144,7 +143,7 @@ result<void> stream_copy::compare(const storage::message_digest& snapshot) {
     if (auto ok = origin_.go_on(); !ok) return ok;
   }
   if (ours.hash.text() == snapshot.hash.text()) return {};
-  return unequal_copy(fmt::format("its {} messages are not the {} of the snapshot", ours.messages,
+  return unequal_copy(std::format("its {} messages are not the {} of the snapshot", ours.messages,
                                   snapshot.messages));
 }
 
@@ -155,7 +154,7 @@ result<void> stream_copy::compare_one(const foreign_message& m) const {
                && ours.body == m.body;
   });
   if (is_equal) return {};
-  return unequal_copy(read ? fmt::format("message {} has changed", m.sequence)
+  return unequal_copy(read ? std::format("message {} has changed", m.sequence)
                            : read.error().context);
 }
 
@@ -302,7 +301,7 @@ result<void> stream_copy::settle(std::uint64_t at_least, bool is_fed) {
   }
   return error{
       errc::unavailable,
-      fmt::format("the copy has {} messages up to sequence {}, and nats-server {} up to {}",
+      std::format("the copy has {} messages up to sequence {}, and nats-server {} up to {}",
                   messages(), last(), theirs_.messages, std::max(theirs_.last, at_least))};
 }
 

@@ -1,8 +1,8 @@
 #include "actors/jetstream/migrate/transfer_readers.hpp"
 
-#include <fmt/format.h>
-
 #include <chrono>
+#include <format>
+#include <ranges>
 #include <vector>
 
 #include "actors/jetstream/migrate/foreign_documents.hpp"
@@ -45,7 +45,7 @@ result<void> add_readers_at(node_bus& bus, const std::string& id, const std::str
   if (!subsz.is_ok()) return subsz.outcome();
   const std::string at = " at nats-server " + go_quote(server->name);
   for (const json_value one : subsz.at("/data/subscriptions_list").items())
-    readers.push_back(fmt::format("a subscriber of {} (account {}, cid {}){}",
+    readers.push_back(std::format("a subscriber of {} (account {}, cid {}){}",
                                   go_quote(one["subject"].text()), go_quote(one["account"].text()),
                                   one["cid"].number(), at));
   if (server->leaf_nodes > 0)
@@ -69,7 +69,7 @@ result<std::string> transfer_readers(node_bus& bus, const link_census& census,
     readers.resize(most_named_readers);
     readers.emplace_back("and more");
   }
-  return fmt::format("{}", fmt::join(readers, ", "));
+  return readers | std::views::join_with(std::string_view(", ")) | std::ranges::to<std::string>();
 }
 
 } // namespace troupe::jetstream

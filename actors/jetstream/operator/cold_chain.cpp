@@ -1,8 +1,7 @@
 #include "actors/jetstream/operator/cold_chain.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <format>
 #include <tuple>
 
 #include "protocol/jetstream/api_time.hpp"
@@ -41,7 +40,7 @@ const cold_row* find_rival(const std::vector<cold_head>& all, const cold_row& ch
 }
 
 std::string describe_end(const cold_row& row) {
-  return fmt::format("{} (up to sequence {}, from {})", row.name, value(row.end) - 1,
+  return std::format("{} (up to sequence {}, from {})", row.name, value(row.end) - 1,
                      to_text(api_time::at(row.first_time)));
 }
 

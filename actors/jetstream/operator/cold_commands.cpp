@@ -184,7 +184,7 @@ result<std::string> cold_command::check_prefix(std::uint64_t id, const named_str
     listed[prefix + '/' + one.name] = one.is_archived ? 0 : one.size;
   }
   std::string out =
-      fmt::format("{}: {}, {}, ", prefix, observe::format_count(listed.size(), "object"),
+      std::format("{}: {}, {}, ", prefix, observe::format_count(listed.size(), "object"),
                   observe::format_bytes(bytes));
   if (stream == nullptr) {
     const auto origin = origin_of(id, *objects);
@@ -194,7 +194,7 @@ result<std::string> cold_command::check_prefix(std::uint64_t id, const named_str
       return out + "of no stream; `troupe cold recover` brings back " + name + '\n';
     const std::uint64_t due = due_count(left->claim, claims_.now.to_wait);
     return out
-           + fmt::format("of the deleted stream {}; they go in {} hours at the earliest\n", name,
+           + std::format("of the deleted stream {}; they go in {} hours at the earliest\n", name,
                          due - std::min(due, claims_.now.counted + 1));
   }
   out += "of stream " + quoted_stream(*stream);
@@ -202,19 +202,19 @@ result<std::string> cold_command::check_prefix(std::uint64_t id, const named_str
   out += '\n';
   std::size_t named = 0;
   const auto name_one = [&](const std::string& name, std::string_view fault) {
-    if (++named <= max_named_objects) out += fmt::format("  {} {}\n", go_quote(name), fault);
+    if (++named <= max_named_objects) out += std::format("  {} {}\n", go_quote(name), fault);
   };
   for (const auto& [name, size] : before->rows) {
     const auto found = listed.find(name);
     if (!after->rows.contains(name) || (found != listed.end() && found->second == size)) continue;
     has_failed_ = true;
-    name_one(name, fmt::format("is {}: put it back, or give it up with `troupe cold drop`",
+    name_one(name, std::format("is {}: put it back, or give it up with `troupe cold drop`",
                                found == listed.end() ? "missing" : "damaged or archived"));
   }
   for (const auto& [name, size] : listed)
     if (!before->has(name) && !after->has(name))
       name_one(name, "is unknown to the stream, and is never deleted");
-  if (named > max_named_objects) out += fmt::format("  and {} more\n", named - max_named_objects);
+  if (named > max_named_objects) out += std::format("  and {} more\n", named - max_named_objects);
   return out;
 }
 
@@ -222,7 +222,7 @@ result<std::string> cold_command::check() {
   const std::string& fault =
       claims_.missing_claim.empty() ? claims_.foreign_claim : claims_.missing_claim;
   const auto sole = tools_.claims.check_sole(*tools_.store);
-  std::string out = fmt::format("{}: {}\n", tools_.options.url,
+  std::string out = std::format("{}: {}\n", tools_.options.url,
                                 sole             ? "it has this cluster's claim, and no other"
                                 : !fault.empty() ? fault
                                 : tools_.options.read_only ? "this server only reads"
@@ -288,7 +288,7 @@ result<std::string> cold_command::drop(const std::string& object) {
 // Recovery.
 
 void cold_command::note_failure(const std::string& name, const error& why) {
-  text_ += fmt::format("{} is NOT recovered: {}\n", go_quote(name), why.context);
+  text_ += std::format("{} is NOT recovered: {}\n", go_quote(name), why.context);
   has_failed_ = true;
 }
 
@@ -310,9 +310,8 @@ result<std::vector<std::string>> cold_command::recoverable() {
   for (const auto& [name, found] : by_name) {
     if (found.size() == 1) out.push_back(found.front());
     else
-      note_failure(
-          name.first + " > " + name.second,
-          {errc::unavailable, fmt::format("name one of its prefixes: {}", fmt::join(found, ", "))});
+      note_failure(name.first + " > " + name.second,
+                   {errc::unavailable, std::format("name one of its prefixes: {:n:}", found)});
   }
   return out;
 }
@@ -370,7 +369,7 @@ result<void> cold_command::recover_prefix(const std::string& target) {
       cluster && cluster->board->has_catalog() && !comes_true([&] { return is_in_catalog(name); }))
     return error{errc::io_failed, "the cluster has not adopted it yet: see the meta leader's log"};
   const std::string line =
-      fmt::format("Stream {} is recovered from {}, with the sequences {} to {}",
+      std::format("Stream {} is recovered from {}, with the sequences {} to {}",
                   quoted_stream(name), observe::format_count(chain->size(), "object"),
                   value(chain->front().row.first), value(chain->back().row.end) - 1);
   log::warn("{}", line);
@@ -378,7 +377,7 @@ result<void> cold_command::recover_prefix(const std::string& target) {
   for (const auto& [one, next] : *chain | std::views::pairwise)
     if (next.row.number != one.row.number + 1)
       text_ +=
-          fmt::format("No object has its sequences {} to {}: they were removed, or are LOST.\n",
+          std::format("No object has its sequences {} to {}: they were removed, or are LOST.\n",
                       value(one.row.end), value(next.row.first) - 1);
   return {};
 }

@@ -140,7 +140,7 @@ void service_pause::report_drops() {
     acks += count;
   }
   if (acks + dropped_publishes_ == 0) return;
-  const std::string text = fmt::format(
+  const std::string text = std::format(
       "{} has dropped {} and {} during a change of its replicas", label_of(setup_),
       observe::format_count(dropped_publishes_, "message"), observe::format_count(acks, "ack"));
   log::warn("{}", text);

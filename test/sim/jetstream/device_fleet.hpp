@@ -1,9 +1,8 @@
 // The MQTT clients of `device_test.cpp`. Each checks the messages that it receives.
 #pragma once
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <optional>
 #include <set>
@@ -46,7 +45,7 @@ private:
     const size_t number = ledger_.settings.empty() ? 0 : ++ledger_.last_sent;
     // Topics change, or a later value would hide a gap. Two connections have no common order.
     if (number == 0) topic_ = "firmware";
-    else if (number % 3 == 0) topic_ = fmt::format("settings/{}-{}", connection_, number / 18);
+    else if (number % 3 == 0) topic_ = std::format("settings/{}-{}", connection_, number / 18);
     else topic_ = "orders";
     sent_at_ = world_.time;
     publish(topic_, std::to_string(number), 1, topic_ != "orders");
@@ -77,10 +76,10 @@ public:
     if (!is_connected() || !subscribed_after_) return options.id + " is not subscribed";
     for (const auto& [topic, latest] : ledger_.settings)
       if (const auto own = settings_.find(topic); own == settings_.end() || own->second < latest)
-        return fmt::format("{} lacks the setting {} of {}", options.id, latest, topic);
+        return std::format("{} lacks the setting {} of {}", options.id, latest, topic);
     for (const size_t order : ledger_.orders)
       if (order > *subscribed_after_ && !orders_.contains(order))
-        return fmt::format("{} lacks the order {}", options.id, order);
+        return std::format("{} lacks the order {}", options.id, order);
     return {};
   }
 
@@ -109,7 +108,7 @@ private:
   void announce() {
     if (!options.has_will) return;
     const auto qos = static_cast<uint8_t>(world_.below(2));
-    publish(status_topic(), fmt::format("online {}", connection_), qos, true);
+    publish(status_topic(), std::format("online {}", connection_), qos, true);
   }
 
   void on_ack(mqtt::packet_id id) override {
@@ -144,7 +143,7 @@ private:
     // A resumed session gets the messages in flight again.
     const size_t latest = seen.wills.insert(number).second ? seen.online : seen.online_here;
     if (number < latest)
-      world_.fail(fmt::format("{} got offline {} behind online {} on {}", options.id, number,
+      world_.fail(std::format("{} got offline {} behind online {} on {}", options.id, number,
                               latest, topic));
   }
 
@@ -186,7 +185,7 @@ public:
   std::string check(const fleet_subscriber& device) {
     const std::string& status = retained_[device.status_topic()];
     if (status.starts_with(device.is_dead() ? "offline" : "online")) return {};
-    return fmt::format("{} is {}, and retained as '{}'", device.options.id,
+    return std::format("{} is {}, and retained as '{}'", device.options.id,
                        device.is_dead() ? "dead" : "connected", status);
   }
 

@@ -1,10 +1,10 @@
 // MQTT on three whole nodes under pauses, partitions and restarts: a connected device is never
 // left as offline, and a client that stays connected misses nothing.
-#include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <format>
 #include <functional>
 #include <string>
 
@@ -72,7 +72,7 @@ public:
     for (size_t i = 0; i < 5; ++i)
       subscribers_
           .emplace_back(world_, ledger_,
-                        roaming_options{.id = fmt::format("bridge{}-", i),
+                        roaming_options{.id = std::format("bridge{}-", i),
                                         .has_will = true,
                                         .changes_id = true})
           .start(node);
@@ -98,7 +98,7 @@ private:
   void add_subscribers() {
     constexpr std::array timeouts{2s, 8s, 60s};
     for (size_t i = 0; i < devices + watchers; ++i) {
-      roaming_options how{.id = fmt::format("{}{}", i < devices ? "device" : "watcher", i),
+      roaming_options how{.id = std::format("{}{}", i < devices ? "device" : "watcher", i),
                           .is_clean = (i + seed_ / kinds.size()) % 2 == 0,
                           .has_will = i < devices,
                           .timeout = timeouts.at(world_.below(timeouts.size()))};
@@ -170,7 +170,7 @@ private:
     simulated_server* const server = world_.servers[node].get();
     ++world_.paths[kind];
     const char* const name = rare_path_names.at(static_cast<size_t>(kind));
-    world_.trace(host_of_node(node), fmt::format("{}, for {} ms", name, duration / 1ms));
+    world_.trace(host_of_node(node), std::format("{}, for {} ms", name, duration / 1ms));
     if (kind == rare_path::partition) return cut_off(node, which + 1 == kinds.size(), duration);
     if (kind == rare_path::pause) {
       server->process.pause();

@@ -1,7 +1,7 @@
 // An update ends the paging of a busy stream, whose files take a while to open again: the update
 // takes effect, and no publish fails, or is lost, doubled or overtaken.
-#include <fmt/format.h>
 
+#include <format>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -191,7 +191,7 @@ public:
 
 private:
   std::string replicas_text() const {
-    return fmt::format(R"(,"num_replicas":{})", shape_.replicas);
+    return std::format(R"(,"num_replicas":{})", shape_.replicas);
   }
 
   std::string update_text() const { return replicas_text() + R"(,"allow_rollup_hdrs":true)"; }

@@ -1,7 +1,7 @@
 // Changes of leader without any other fault: no publish fails, or is lost, doubled or reordered.
-#include <fmt/format.h>
 
 #include <deque>
+#include <format>
 #include <string>
 #include <vector>
 
@@ -40,9 +40,9 @@ public:
 
   std::string run() {
     settle();
-    const std::string config = fmt::format(
+    const std::string config = std::format(
         R"(,"num_replicas":3{})",
-        holds_ ? "" : fmt::format(R"(,"placement":{{"cluster":"{}"}})", region_name(1)));
+        holds_ ? "" : std::format(R"(,"placement":{{"cluster":"{}"}})", region_name(1)));
     operate([&] { return operator_.create_stream(stream_.name, config); });
     if (!holds_) settle();
     for (int round = 0; round < 3 && world_.fault.empty(); ++round)
@@ -73,7 +73,7 @@ private:
   void publish(size_t node) {
     const size_t count = 40;
     sent_ += count;
-    publishers_[node].publish_run(stream_, fmt::format("log.{}", node), count, 6ms);
+    publishers_[node].publish_run(stream_, std::format("log.{}", node), count, 6ms);
   }
 
   /// Restarts that node; if there is none, the leader steps down.

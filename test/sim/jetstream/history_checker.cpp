@@ -1,8 +1,7 @@
 #include "test/sim/jetstream/history_checker.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace troupe::test {
@@ -40,7 +39,7 @@ private:
 
   void require(bool holds, const char* violation, uint64_t sequence) {
     if (!holds && violation_.empty())
-      violation_ = fmt::format("{}: stream {}, sequence {}", violation, h_.name, sequence);
+      violation_ = std::format("{}: stream {}, sequence {}", violation, h_.name, sequence);
   }
 
   void check_content(const sighting& seen) {

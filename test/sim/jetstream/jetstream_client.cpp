@@ -1,7 +1,6 @@
 #include "test/sim/jetstream/jetstream_client.hpp"
 
-#include <fmt/core.h>
-
+#include <format>
 #include <utility>
 
 #include "protocol/base64.hpp"
@@ -20,7 +19,7 @@ constexpr size_t jetstream_account = 1; // of `simulated_accounts`
 constexpr nanos publish_again_after = 250ms;
 
 std::string stream_json(const std::string& name, const std::string& more) {
-  return fmt::format(R"({{"name":"{0}","subjects":["{0}.*"]{1}}})", name, more);
+  return std::format(R"({{"name":"{0}","subjects":["{0}.*"]{1}}})", name, more);
 }
 
 } // namespace
@@ -88,7 +87,7 @@ bool jetstream_client::order(catalog_history& stream, catalog_history::action wh
   const size_t which = stream.steps.size();
   const uint64_t label = what == remove ? catalog_history::absent : which + 1;
   stream.steps.push_back({what, label, {++commons_.clock}});
-  const std::string limits = fmt::format(R"(,"max_msgs":{})", label);
+  const std::string limits = std::format(R"(,"max_msgs":{})", label);
   const api_response answer =
       what == remove ? call("$JS.API.STREAM.DELETE." + stream.name, {})
                      : call((what == create ? "$JS.API.STREAM.CREATE." : "$JS.API.STREAM.UPDATE.")
@@ -243,13 +242,13 @@ std::optional<uint64_t> jetstream_client::read_last_directly(stream_history& str
 }
 
 void jetstream_client::read(stream_history& stream, uint64_t sequence) {
-  const api_response answer = get(stream, fmt::format(R"({{"seq":{}}})", sequence));
+  const api_response answer = get(stream, std::format(R"({{"seq":{}}})", sequence));
   if (answer.is_ok() || answer.error == message_not_found)
     stream.sequence_reads.push_back({sequence, answer.is_ok(), answer.span});
 }
 
 void jetstream_client::read_directly(stream_history& stream, uint64_t sequence) {
-  connection.send("$JS.API.DIRECT.GET." + stream.name, fmt::format(R"({{"seq":{}}})", sequence));
+  connection.send("$JS.API.DIRECT.GET." + stream.name, std::format(R"({{"seq":{}}})", sequence));
   const std::optional<received_message> got = connection.receive();
   if (!got || got->is_status) return;
   const auto write = stream.writes.find(got->body);
@@ -270,7 +269,7 @@ bool jetstream_client::read_all(stream_history& stream) {
   stream.remaining.clear();
   for (uint64_t from = 1;; from = stream.sightings.back().sequence + 1) {
     const api_response answer =
-        get(stream, fmt::format(R"({{"seq":{},"next_by_subj":">"}})", from));
+        get(stream, std::format(R"({{"seq":{},"next_by_subj":">"}})", from));
     if (!answer.is_ok()) return answer.error == message_not_found;
     stream.remaining[stream.sightings.back().sequence] = stream.sightings.back().subject;
   }
@@ -288,14 +287,14 @@ bool jetstream_client::remove(stream_history& stream, uint64_t first, uint64_t l
 }
 
 void jetstream_client::purge(stream_history& stream, uint64_t last) {
-  if (remove(stream, 1, last, "STREAM.PURGE", fmt::format(R"({{"seq":{}}})", last + 1)))
+  if (remove(stream, 1, last, "STREAM.PURGE", std::format(R"({{"seq":{}}})", last + 1)))
     ++world_.paths[rare_path::purge];
 }
 
 void jetstream_client::delete_message(stream_history& stream, uint64_t sequence) {
   const bool erases = world_.below(2) == 0;
   if (remove(stream, sequence, sequence, "STREAM.MSG.DELETE",
-             fmt::format(R"({{"seq":{},"no_erase":{}}})", sequence, !erases)))
+             std::format(R"({{"seq":{},"no_erase":{}}})", sequence, !erases)))
     ++world_.paths[rare_path::message_delete];
 }
 
@@ -305,7 +304,7 @@ void jetstream_client::consume(stream_history& stream, size_t batch, bool may_dr
   const moment began = ++commons_.clock;
   connection.send(
       "$JS.API.CONSUMER.MSG.NEXT." + stream.name + ".worker",
-      fmt::format(R"({{"batch":{},"expires":{}}})", batch, 1'000'000 << world_.below(6)), {},
+      std::format(R"({{"batch":{},"expires":{}}})", batch, 1'000'000 << world_.below(6)), {},
       batch);
   std::vector<std::pair<uint64_t, std::string>> to_acknowledge;
   for (; batch > 0; --batch) {
@@ -340,7 +339,7 @@ void jetstream_client::work_on(job_history& jobs, size_t batch, bool ends_each) 
   const moment began = ++commons_.clock;
   connection.send(
       "$JS.API.CONSUMER.MSG.NEXT.jobs.worker",
-      fmt::format(R"({{"batch":{},"expires":{}}})", batch, 1'000'000 << world_.below(6)), {},
+      std::format(R"({{"batch":{},"expires":{}}})", batch, 1'000'000 << world_.below(6)), {},
       batch);
   std::vector<std::pair<uint64_t, std::string>> taken;
   for (; batch > 0; --batch) {

@@ -1,10 +1,9 @@
 #include "test/sim/jetstream/jetstream_scenario.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <format>
 #include <map>
 #include <numeric>
 #include <set>
@@ -272,7 +271,7 @@ void add_jetstream_servers(cluster_simulation& world, const jetstream_shape& sha
   if (shape.regions > 1 && world.below(4) != 0) world.distance = 100ms;
   for (const size_t node : all) {
     const bool has_jetstream = node < shape.jetstream_nodes;
-    std::string config = fmt::format("server_name: {}\nsystem_account: SYS\n", host_of_node(node));
+    std::string config = std::format("server_name: {}\nsystem_account: SYS\n", host_of_node(node));
     if (has_jetstream) config += "jetstream { store_dir: /store, max_mem: 1G, max_file: 1G }\n";
     std::vector<size_t> others = all;
     std::erase(others, node);

@@ -1,7 +1,6 @@
 #include "test/sim/jetstream/job_checker.hpp"
 
-#include <fmt/core.h>
-
+#include <format>
 #include <set>
 
 namespace troupe::test {
@@ -20,7 +19,7 @@ std::string check_jobs(const job_history& jobs, path_counts& paths) {
     known[seen.sequence] = &seen;
   for (const auto& [sequence, job] : known)
     if (!jobs.acks.contains(sequence) && !dead.contains(job->body))
-      return fmt::format("job {} is gone without an ack or a dead letter", sequence);
+      return std::format("job {} is gone without an ack or a dead letter", sequence);
   for (const stream_history::consumer_step& later : jobs.queue.deliveries) {
     const auto is_same_key = [&](uint64_t other) {
       return known.at(other)->subject == known.at(later.sequence)->subject;
@@ -28,14 +27,14 @@ std::string check_jobs(const job_history& jobs, path_counts& paths) {
     for (const stream_history::consumer_step& earlier : jobs.queue.deliveries) {
       if (earlier.sequence >= later.sequence || earlier.span.began < later.span.ended) continue;
       if (is_same_key(earlier.sequence))
-        return fmt::format("job {} was delivered after job {}", earlier.sequence, later.sequence);
+        return std::format("job {} was delivered after job {}", earlier.sequence, later.sequence);
       ++paths[rare_path::overtaken_key];
     }
     for (auto at = known.begin(); at->first < later.sequence; ++at) {
       const auto ack = jobs.acks.find(at->first);
       if (is_same_key(at->first) && !dead.contains(at->second->body)
           && ack->second > later.span.ended && !jobs.terminations.contains(at->first))
-        return fmt::format("job {} came before the ack of job {}", later.sequence, at->first);
+        return std::format("job {} came before the ack of job {}", later.sequence, at->first);
     }
   }
   return {};

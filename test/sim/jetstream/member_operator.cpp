@@ -1,8 +1,7 @@
 #include "test/sim/jetstream/member_operator.hpp"
 
-#include <fmt/format.h>
-
 #include <array>
+#include <format>
 
 namespace troupe::test {
 
@@ -27,7 +26,7 @@ bool is_success(const std::string& answer) {
   return !answer.empty() && !mentions(answer, "err_code");
 }
 
-std::string peer_body(size_t node) { return fmt::format(R"({{"peer":"{}"}})", host_of_node(node)); }
+std::string peer_body(size_t node) { return std::format(R"({{"peer":"{}"}})", host_of_node(node)); }
 
 } // namespace
 

@@ -1,7 +1,6 @@
 #include "test/sim/jetstream/regions.hpp"
 
-#include <fmt/core.h>
-
+#include <format>
 #include <vector>
 
 #include "test/sim/cluster_simulation.hpp"
@@ -28,7 +27,7 @@ std::string gateways_of(size_t node, size_t regions) {
                      + "name: " + region_name(node / jetstream_shape::region_size)
                      + "\nauthorization { user: gateway, password: secret }\ngateways: [\n";
   for (size_t region = 0; region < regions; ++region)
-    text += fmt::format("{{ name: {}, {} }}\n", region_name(region),
+    text += std::format("{{ name: {}, {} }}\n", region_name(region),
                         urls_of_region(region, link_port::gateway, "gateway"));
   return text + "] }\n";
 }
@@ -47,7 +46,7 @@ std::string region_blocks(size_t node, const jetstream_shape& shape) {
             + "authorization { users: [{ user: SYS, password: secret, account: SYS }\n"
               "{ user: B, password: secret, account: B }] } }\n";
   if (own == joined)
-    text += fmt::format("leafnodes {{ remotes: [{{ {}, account: SYS }}\n{{ {}, account: B }}] }}\n",
+    text += std::format("leafnodes {{ remotes: [{{ {}, account: SYS }}\n{{ {}, account: B }}] }}\n",
                         urls_of_region(0, link_port::leaf, "SYS"),
                         urls_of_region(0, link_port::leaf, "B"));
   return text;

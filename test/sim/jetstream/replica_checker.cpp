@@ -1,8 +1,7 @@
 #include "test/sim/jetstream/replica_checker.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <map>
 #include <memory>
 #include <vector>
@@ -42,22 +41,22 @@ std::string trouble_of(const observe::jetstream_snapshot& node, const jetstream_
 
 std::string text_of(const observe::stream_snapshot& stream) {
   const stream_state& state = stream.info.state;
-  std::string text = fmt::format("{} messages with {} bytes from {} to {}", state.messages,
+  std::string text = std::format("{} messages with {} bytes from {} to {}", state.messages,
                                  state.bytes, state.first_seq, state.last_seq);
   for (const consumer_info& one : stream.consumers)
-    text += fmt::format(", {} at {}/{} awaits {}", one.name, one.delivered.consumer_seq,
+    text += std::format(", {} at {}/{} awaits {}", one.name, one.delivered.consumer_seq,
                         one.delivered.stream_seq, one.num_ack_pending);
   return text;
 }
 
 std::string text_of(const storage::stored_consumer& consumer) {
   const storage::consumer_state& state = consumer.state;
-  std::string text = fmt::format(" {} {} {} at {}/{} floor {}/{}", consumer.name,
+  std::string text = std::format(" {} {} {} at {}/{} floor {}/{}", consumer.name,
                                  value(consumer.number), std::hash<std::string>{}(consumer.config),
                                  value(state.delivered.consumer), value(state.delivered.stream),
                                  value(state.ack_floor.consumer), value(state.ack_floor.stream));
   for (const storage::pending_message& m : state.pending)
-    text += fmt::format(" {}/{}x{}@{}", value(m.consumer), value(m.stream), m.deliveries, m.time);
+    text += std::format(" {}/{}x{}@{}", value(m.consumer), value(m.stream), m.deliveries, m.time);
   return text;
 }
 
@@ -67,16 +66,16 @@ result<std::string> text_of(storage::file_system& disk, storage::store_options o
   const auto store = storage::stream_store::open(disk, std::move(options));
   if (!store) return store.error();
   const storage::store_state state = (*store)->totals();
-  std::string text = fmt::format("{} to {}:", value(state.first), value(state.last));
+  std::string text = std::format("{} to {}:", value(state.first), value(state.last));
   std::string buffer;
   for (stream_seq at = state.first; at <= state.last; at = at + 1) {
     if (!(*store)->contains(at)) continue;
     const auto where = (*store)->place_later(at)();
     const auto m = where ? where->read(buffer, storage::wait_mode::may_wait) : where.error();
     if (!m) return m.error();
-    text += fmt::format(
+    text += std::format(
         " {}={}@{}", value(at),
-        std::hash<std::string>{}(fmt::format("{} {} {}", m->subject, m->headers, m->body)),
+        std::hash<std::string>{}(std::format("{} {} {}", m->subject, m->headers, m->body)),
         m->time);
   }
   for (const storage::stored_consumer& one : (*log)->take_entries())
@@ -87,9 +86,9 @@ result<std::string> text_of(storage::file_system& disk, storage::store_options o
 std::string compare_texts(const replica_texts& streams, unsigned replicas) {
   for (const auto& [name, texts] : streams) {
     if (texts.size() != replicas)
-      return fmt::format("a stream has {} replicas: {}", texts.size(), name);
+      return std::format("a stream has {} replicas: {}", texts.size(), name);
     for (const std::string& text : texts)
-      if (text != texts[0]) return fmt::format("replicas differ: {}\n{}\n{}", name, texts[0], text);
+      if (text != texts[0]) return std::format("replicas differ: {}\n{}\n{}", name, texts[0], text);
   }
   return {};
 }
@@ -177,7 +176,7 @@ std::string compare_files(cluster_simulation& world, const jetstream_shape& shap
       const result<std::string> text = text_of(disk, std::move(options));
       if (!text) return "a replica cannot be read: " + text.error().context;
       streams[stream.name].push_back(
-          fmt::format("config {} {}", std::hash<std::string>{}(stream.config), *text));
+          std::format("config {} {}", std::hash<std::string>{}(stream.config), *text));
     }
   }
   return compare_texts(streams, shape.replicas);

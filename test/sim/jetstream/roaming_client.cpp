@@ -1,8 +1,7 @@
 #include "test/sim/jetstream/roaming_client.hpp"
 
-#include <fmt/core.h>
-
 #include <array>
+#include <format>
 
 #include "test/protocol/mqtt_packets.hpp"
 
@@ -78,7 +77,7 @@ void roaming_client::connect() {
   mqtt::append_data(body, options.id + (options.changes_id ? std::to_string(connection_) : ""));
   if (options.has_will) {
     mqtt::append_data(body, "status/" + options.id);
-    mqtt::append_data(body, fmt::format("offline {}", connection_));
+    mqtt::append_data(body, std::format("offline {}", connection_));
   }
   send(mqtt_packet(mqtt::packet_type::connect, body));
 }
@@ -86,7 +85,7 @@ void roaming_client::connect() {
 void roaming_client::publish(std::string_view topic, std::string_view payload, uint8_t qos,
                              bool retain) {
   const mqtt::packet_id id{++last_id_};
-  trace(fmt::format("publishes #{} {} {}, QoS {}", last_id_, topic, payload, int{qos}));
+  trace(std::format("publishes #{} {} {}, QoS {}", last_id_, topic, payload, int{qos}));
   send(mqtt_publish({.qos = qos, .retain = retain, .id = id, .topic = topic}, payload));
 }
 
@@ -95,7 +94,7 @@ mqtt::packet_id roaming_client::subscribe(std::string_view filter, uint8_t qos) 
   mqtt::append_number(body, ++last_id_, 2);
   mqtt::append_data(body, filter);
   body += static_cast<char>(qos);
-  trace(fmt::format("subscribes #{} {}", last_id_, filter));
+  trace(std::format("subscribes #{} {}", last_id_, filter));
   send(mqtt_packet(mqtt::packet_type::subscribe, body));
   return mqtt::packet_id{last_id_};
 }
@@ -149,21 +148,21 @@ void roaming_client::handle(const mqtt::frame& in) {
   if (in.type == type::suback && byte_at(2) > 1) return roam("is refused a subscription");
   if (in.type == type::suback || in.type == type::puback) {
     const auto id = static_cast<uint16_t>(byte_at(0) << 8 | byte_at(1));
-    trace(fmt::format("has the ack of #{}", id));
+    trace(std::format("has the ack of #{}", id));
     return on_ack(mqtt::packet_id{id});
   }
   mqtt::publish_packet m;
   if (in.type != type::publish || !is_connected() || mqtt::decode_publish(in, level, m))
     return world_.fail(options.id + " got an unexpected packet");
   if (world_.is_logged)
-    trace(fmt::format("got {} {}, QoS {}, retain {}", m.topic, m.payload, int{m.qos}, m.retain));
+    trace(std::format("got {} {}, QoS {}, retain {}", m.topic, m.payload, int{m.qos}, m.retain));
   if (m.qos > 0) send(std::string(mqtt::encoded_ack(level, type::puback, m.id).view()));
   on_message(m);
 }
 
 void roaming_client::trace(std::string_view text) const {
   if (world_.is_logged)
-    world_.trace(fmt::format("{}/{} at {}", options.id, connection_, host_of_node(node_)), text);
+    world_.trace(std::format("{}/{} at {}", options.id, connection_, host_of_node(node_)), text);
 }
 
 } // namespace troupe::test

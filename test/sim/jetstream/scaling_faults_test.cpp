@@ -1,8 +1,8 @@
 // A stream gains or loses its group while the disk of its server hangs or fails: its clients get
 // answers, and the scaling ends later with all confirmed messages.
-#include <fmt/format.h>
 
 #include <deque>
+#include <format>
 #include <functional>
 #include <string>
 
@@ -87,7 +87,7 @@ public:
 
 private:
   static std::string config_text(unsigned replicas) {
-    return fmt::format(R"(,"num_replicas":{})", replicas);
+    return std::format(R"(,"num_replicas":{})", replicas);
   }
 
   std::string ask(const std::string& call) {

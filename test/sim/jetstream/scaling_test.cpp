@@ -1,8 +1,8 @@
 // A busy stream scales from one replica to three and back, without any fault: no publish fails, no
 // ack is lost, and no pull ends.
-#include <fmt/format.h>
 
 #include <deque>
+#include <format>
 #include <set>
 #include <string>
 
@@ -60,7 +60,7 @@ public:
 
 private:
   std::string config_text(unsigned replicas) const {
-    return fmt::format(R"(,"num_replicas":{},"storage":"{}")", replicas, storage_);
+    return std::format(R"(,"num_replicas":{},"storage":"{}")", replicas, storage_);
   }
 
   std::string ask(const std::string& call, const std::string& body = {}) {
@@ -71,7 +71,7 @@ private:
   /// A lost ack would not bring its message back within the run.
   bool create_consumer(const std::string& name, const std::string& subject) {
     const std::string config =
-        fmt::format(R"({{"stream_name":"log","config":{{"durable_name":"{}","ack_wait":{},)"
+        std::format(R"({{"stream_name":"log","config":{{"durable_name":"{}","ack_wait":{},)"
                     R"("ack_policy":"explicit","filter_subject":"log.{}"}}}})",
                     name, nanos(1h).count(), subject);
     return ask("CONSUMER.CREATE.log." + name, config).find("num_pending") != std::string::npos;

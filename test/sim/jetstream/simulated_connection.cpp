@@ -1,8 +1,7 @@
 #include "test/sim/jetstream/simulated_connection.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 #include "protocol/headers.hpp"
@@ -60,7 +59,7 @@ bool simulated_connection::connect() {
   const size_t which = places_.size();
   places_.push_back({running[world_.below(running.size())],
                      static_cast<reactor_index>(world_.below(world_.reactor_count)), account_});
-  inbox_ = fmt::format("_INBOX.{}.{}.", number_, which);
+  inbox_ = std::format("_INBOX.{}.{}.", number_, which);
   to_server([this, which, filter = inbox_ + '*'](routing::shard_actor& shard) {
     shard.subscribe(this, filter, {}, std::to_string(which));
   });
@@ -84,8 +83,8 @@ void simulated_connection::send(const std::string& subject, const std::string& b
   answers_.clear();
   if (!connect()) return answers_.push_back(std::nullopt);
   if (world_.is_logged)
-    world_.trace(fmt::format("client{}", number_),
-                 fmt::format("#{} to {}: {} {}", number, host_of_node(places_.back().server->node),
+    world_.trace(std::format("client{}", number_),
+                 std::format("#{} to {}: {} {}", number, host_of_node(places_.back().server->node),
                              subject, body));
   to_server([this, number, subject, reply = inbox_ + std::to_string(number),
              payload = headers + body, header_bytes = headers.size()](routing::shard_actor& shard) {
@@ -137,10 +136,10 @@ void simulated_connection::on_answer(size_t to, std::optional<received_message> 
   }
   world_.after(next_in_line(world_, last_arrival_here_), [this, to, answer = std::move(answer)] {
     if (world_.is_logged)
-      world_.trace(fmt::format("client{}", number_),
-                   answer ? fmt::format("#{} got {} {}", to, answer->reply,
+      world_.trace(std::format("client{}", number_),
+                   answer ? std::format("#{} got {} {}", to, answer->reply,
                                         answer->is_status ? "a status" : answer->body)
-                          : fmt::format("#{} has no responders", to));
+                          : std::format("#{} has no responders", to));
     if (answer && requests_[to].watcher) requests_[to].watcher(*answer);
     if (to + 1 != requests_.size()) return;
     answers_.push_back(answer);

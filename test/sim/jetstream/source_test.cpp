@@ -1,9 +1,9 @@
 // A hub copies the stream O of a leaf node. The leaf node returns to old images of its disk, the
 // source is edited, and the copy is often full, while the hub's nodes die and its links break.
-#include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
+#include <format>
 #include <functional>
 #include <map>
 #include <optional>
@@ -70,7 +70,7 @@ private:
         if (hub != node) others.push_back(hub);
         urls += url_of(hub, link_port::leaf, "B") + '\n';
       }
-      std::string config = fmt::format(
+      std::string config = std::format(
           "server_name: {}\nsystem_account: SYS\njetstream {{ store_dir: /store, max_mem: 1G, "
           "max_file: 1G, domain: {} }}\n",
           host_of_node(node), node == edge_ ? "edge" : "hub");
@@ -87,7 +87,7 @@ private:
   std::string config_of_copy() const {
     std::string filters = R"({"src":"o.a.*","dest":""})";
     if (has_b_) filters += R"(,{"src":"o.b.*","dest":""})";
-    return fmt::format(R"({{"name":"ALL","num_replicas":{},"discard":"new","max_msgs":{},)"
+    return std::format(R"({{"name":"ALL","num_replicas":{},"discard":"new","max_msgs":{},)"
                        R"("sources":[{{"name":"O","external":{{"api":"$JS.edge.API"}},)"
                        R"("subject_transforms":[{}]}}]}})",
                        edge_, room_, filters);
@@ -154,7 +154,7 @@ private:
     std::string subject;
     for (; count > 0; --count) {
       const bool is_a = only_a || world_.below(2) == 0;
-      subject = fmt::format("o.{}.{}", is_a ? 'a' : 'b', history_.published.size());
+      subject = std::format("o.{}.{}", is_a ? 'a' : 'b', history_.published.size());
       source_history::message& one = history_.published[subject];
       one.is_confirmed = call(at_edge_, subject, "x").is_ok();
       // An interest stream drops a new subject until the edit has reached it.
@@ -170,10 +170,10 @@ private:
     if (now.at("/sources/0/error/err_code").number() == 10077) ++events_["full copy"];
     for (uint64_t seq = std::max<uint64_t>(now.at("/state/first_seq").number(), 1); seq <= last;
          ++seq)
-      if (const auto m = insist(at_hub_, "STREAM.MSG.GET.ALL", fmt::format(R"({{"seq":{}}})", seq));
+      if (const auto m = insist(at_hub_, "STREAM.MSG.GET.ALL", std::format(R"({{"seq":{}}})", seq));
           m.is_ok())
         history_.copies[seq] = m.at("/message/subject").text();
-    if (last > 0) insist(at_hub_, "STREAM.PURGE.ALL", fmt::format(R"({{"seq":{}}})", last + 1));
+    if (last > 0) insist(at_hub_, "STREAM.PURGE.ALL", std::format(R"({{"seq":{}}})", last + 1));
   }
 
   void edit() {

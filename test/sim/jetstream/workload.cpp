@@ -1,8 +1,7 @@
 #include "test/sim/jetstream/workload.hpp"
 
-#include <fmt/core.h>
-
 #include <algorithm>
+#include <format>
 
 #include "test/sim/jetstream/regions.hpp"
 
@@ -45,7 +44,7 @@ workload::workload(cluster_simulation& world, const jetstream_shape& shape)
                {.name = "keys", .most_per_subject = 1 + world.below(2)},
                {.name = "queue", .is_work_queue = true, .has_consumer = true}}},
       world_(world), shape_(shape),
-      storage_(fmt::format(R"(,"num_replicas":{},"storage":"{}")", shape.replicas,
+      storage_(std::format(R"(,"num_replicas":{},"storage":"{}")", shape.replicas,
                            shape.is_in_memory ? "memory" : "file")
                + placement_in(world, shape)),
       commons_{world} {
@@ -75,7 +74,7 @@ void workload::set_up() {
   client.connection.start([this, &client] {
     for (const stream_history& stream : streams) {
       // The window is longer than any run, unless it would keep the messages local.
-      const std::string more = fmt::format(
+      const std::string more = std::format(
           R"(,"duplicate_window":{},"max_msgs_per_subject":{},"retention":"{}","allow_direct":true)",
           nanos(is_cold(stream) ? 100ms : 24h).count(), stream.most_per_subject,
           stream.is_work_queue ? "workqueue" : "limits");
@@ -86,7 +85,7 @@ void workload::set_up() {
         storage += R"(,"metadata":{"troupe.linearizable":"true"})";
       if (shape_.lazy != lazy_streams::none) storage += R"(,"metadata":{"troupe.sync":"lazy"})";
       if (is_cold(stream))
-        storage += fmt::format(R"(,"metadata":{{"troupe.cold_after":"{}ms"}})",
+        storage += std::format(R"(,"metadata":{{"troupe.cold_after":"{}ms"}})",
                                100 << 2 * world_.below(3));
       if (&stream == &log_) log_config_ = storage + more;
       insist(client, "the creation of " + stream.name,
@@ -102,7 +101,7 @@ void workload::set_up() {
 
 void workload::set_up_jobs(jetstream_client& client) {
   const std::string common =
-      storage_ + fmt::format(R"(,"duplicate_window":{})", nanos(24h).count());
+      storage_ + std::format(R"(,"duplicate_window":{})", nanos(24h).count());
   insist(client, "the creation of the jobs", [&] {
     return client.create_stream("jobs", common + R"(,"retention":"workqueue")")
            && client.create_stream("dead", common)

@@ -1,7 +1,7 @@
 // One node's clock steps by days among restarts, pauses and step-downs: no message expires early or
 // gets a wrong time, no id is forgotten, and no other node is accused.
-#include <fmt/format.h>
 
+#include <format>
 #include <string>
 
 #include "test/actors/fixtures/actor_fixture.hpp"
@@ -88,7 +88,7 @@ private:
   std::string ask(const std::string& subject, std::string_view wanted, int id = 0) {
     for (int tries = 0; tries < 200; ++tries, client_.connection.sleep(tries * 1ms)) {
       client_.connection.send(
-          subject, "", id != 0 ? fmt::format("NATS/1.0\r\nNats-Msg-Id: {}\r\n\r\n", id) : "");
+          subject, "", id != 0 ? std::format("NATS/1.0\r\nNats-Msg-Id: {}\r\n\r\n", id) : "");
       const auto answer = client_.connection.receive();
       if (answer && answer->body.find(wanted) != std::string::npos
           && answer->body.find("\"error\"") == std::string::npos)
@@ -102,9 +102,9 @@ private:
     ask(stream + ".a", "\"seq\"", 1);
     const std::string info = ask("$JS.API.STREAM.INFO." + stream, "\"leader\"");
     for (const std::string& part :
-         {fmt::format(R"("messages":{},)", round), fmt::format(R"("last_seq":{},)", round),
+         {std::format(R"("messages":{},)", round), std::format(R"("last_seq":{},)", round),
           std::string(R"("last_ts":"2027-01-15T08:0)")})
-      if (info.find(part) == info.npos) world_.fail(fmt::format("no {} in {}", part, info));
+      if (info.find(part) == info.npos) world_.fail(std::format("no {} in {}", part, info));
   }
 
   const jetstream_shape shape_{.nodes = 3, .jetstream_nodes = 3, .replicas = 3};
