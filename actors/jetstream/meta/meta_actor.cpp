@@ -526,12 +526,8 @@ void meta_actor::follow_own_fitness() {
 
 std::vector<cluster_member> meta_actor::members() const {
   std::vector<cluster_member> out;
-  for (const auto& [id, node] : meta_->catalog().nodes()) {
-    if (meta_->catalog().is_gone(id)) continue;
-    cluster_member& one = out.emplace_back(cluster_member{id, node.name, context_.port.is_up(id)});
-    if (id == context_.port.self()) one.level = own_release().level;
-    else if (const raft::peer_state* peer = context_.port.peer(id)) one.level = peer->level;
-  }
+  for (const auto& [id, node] : meta_->catalog().nodes())
+    if (!meta_->catalog().is_gone(id)) out.push_back({id, node.name, context_.port.is_up(id)});
   return out;
 }
 

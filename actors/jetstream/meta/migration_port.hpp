@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "actors/jetstream/meta/api_router.hpp"
-#include "protocol/release.hpp"
 
 namespace troupe::jetstream {
 
@@ -19,7 +18,6 @@ struct cluster_member {
   raft::node_id id{};
   std::string name;
   bool is_up = false;
-  level_number level = floor_level; // the highest of the protocol that it speaks
 };
 
 /// The API of the streams that nats-server still has. Part of the meta actor.
