@@ -161,6 +161,7 @@ target_link_libraries(s3_contract PRIVATE troupe_actors troupe_test_main)
 troupe_build_for("${TROUPE_SERVER_MODES}" troupe troupe_next disk_faults wrong_clock no_addresses)
 if(NOT TROUPE_SANITIZE)
   troupe_build_for("ci;outside" s3_contract)
+  troupe_build_for(outside test_protocol) # for wire.ml_dsa
 endif()
 if(TROUPE_BENCH)
   troupe_build_for("ci;scenes" troupe-load)

@@ -34,7 +34,7 @@ private:
 };
 
 /// Returns the log's text for a leader's own reluctance. The flags tell the causes of `slow_disk`
-/// apart.
+/// and `hole` apart.
 std::string_view reason_for(raft::reluctance own, bool is_cut_off, bool is_unfit_for_update);
 
 /// The fittest voter, if it is less reluctant than `below`. `spread` orders equals on a ring, on

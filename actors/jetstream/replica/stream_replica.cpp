@@ -433,10 +433,10 @@ raft::reluctance stream_replica::reluctance() const {
   if (repair_.hole() != storage::hole_kind::none || repair_.has_scrubbed_damage())
     return std::max(failure_, hole);
   if (failure_ != none) return failure_;
-  if (room_.is_disk_full() || room_.is_at_limit()) return full_disk;
-  if (is_finishing_ || tools_.is_leaving()) return leaving;
   // It cannot serve yet, so its leader must neither show it as current nor hand over to it.
   if (is_reopening_for_update_) return hole;
+  if (room_.is_disk_full() || room_.is_at_limit()) return full_disk;
+  if (is_finishing_ || tools_.is_leaving()) return leaving;
   if (tools_.lacks_cold_claim && is_tiered_stream(s_.setup.config)) return slow_disk;
   const bool has_slow_disk = pace_.is_slow(now()) || port_.stands_aside();
   return has_slow_disk || is_cut_off() || is_unfit_for_update() ? slow_disk : none;
