@@ -29,18 +29,22 @@ class Level1(ReplicaCase):
         folder = pathlib.Path(self.nodes[0].store).parent
         subprocess.run(["tar", "-xzf", STORES / self.archive, "-C", folder], check=True)
         self.expected = json.loads((folder / "expected.json").read_text())
+        for node in self.nodes:
+            pathlib.Path(node.store, "troupe/lock").touch()  # an archive may lack this empty file
 
     def assert_whole(self):
-        """Each running node has all, at level 3."""
-        for node in self.cluster.running():
+        """Each running node is at level 3, and has S and JOBS. Streams with one replica are compared once all nodes run."""
+        running, replicated = self.cluster.running(), ("S", "JOBS")
+        names = self.expected if running == self.nodes else replicated
+        for node in running:
             wait_until(lambda n=node: level_of(n) == 3, f"level 3 on {node}")
-        for stream in ("S", "JOBS"):
-            if len(self.cluster.running()) == 3:
+        if running == self.nodes:
+            for stream in replicated:
                 wait_until(lambda s=stream: len(self.group(s).get("replicas", [])) == 2 and "desired" not in self.group(s), "the replicas")
-        for node in self.cluster.running():
-            for stream in ("S", "JOBS"):
+        for node in running:
+            for stream in replicated:
                 self.lead(node, stream)
-            self.assertEqual(streams_of(self.at(node)), self.expected, node)
+            self.assertEqual(streams_of(self.at(node), *names), {name: self.expected[name] for name in names}, node)
 
     def bootstrap(self, node):
         done = run_binary("cluster", "bootstrap", str(node.server.pid))

@@ -40,9 +40,10 @@ def consumers_of(a: Asker, stream: str) -> dict[str, Any]:
             for c in a.api(f"CONSUMER.LIST.{stream}")["consumers"]}
 
 
-def streams_of(a: Asker) -> dict[str, Any]:
+def streams_of(a: Asker, *names: str) -> dict[str, Any]:
+    """Those streams, or all."""
     found = {}
-    for name in a.api("STREAM.NAMES")["streams"]:
+    for name in names or a.api("STREAM.NAMES")["streams"]:
         info = a.api(f"STREAM.INFO.{name}")
         found[name] = {"subjects": info["config"].get("subjects"), "messages": messages_of(a, name),
                        "consumers": consumers_of(a, name) if info["state"]["consumer_count"] else {},
@@ -62,6 +63,6 @@ def add_consumer(a: Asker, stream: str, name: str, **config: Any) -> None:
     assert "error" not in answer, answer
 
 
-def files_of(folder: str) -> dict[str, bytes | None]:
+def files_of(folder: str) -> dict[str, str | None]:
     """A digest of each file below the folder, by its path. A folder has None."""
-    return {str(path): hashlib.sha256(path.read_bytes()).digest() if path.is_file() else None for path in pathlib.Path(folder).rglob("*")}
+    return {str(path): hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else None for path in pathlib.Path(folder).rglob("*")}
