@@ -361,10 +361,14 @@ observe::health_snapshot monitor_bridge::health(const http::health_request& q) {
     return unhealthy(500, "error", "CONNECTION",
                      "failed to be ready for connections after 1ms: server", q.details);
   const bool is_readiness = q.js_server_only && !q.js_enabled && !q.js_enabled_only;
-  if (is_readiness && node_.jetstream_stands_aside())
-    return unhealthy(503, "unavailable", "JETSTREAM",
-                     "JetStream is unfit on this server, and another one can serve its clients",
-                     q.details);
+  if (is_readiness && node_.jetstream_stands_aside()) {
+    std::string why = "JetStream is unfit on this server, and another one can serve its clients";
+    if (const auto now = node_.streams({}); now && *now)
+      if (const auto& meta = (*now)->meta; meta && !meta->has_domain)
+        why = meta->is_below_floor ? "JetStream cannot serve: " + meta->failure
+                                   : "JetStream waits for " + meta->awaited;
+    return unhealthy(503, "unavailable", "JETSTREAM", why, q.details);
+  }
   if (!is_readiness)
     if (const std::string why = node_.jetstream_log_failure(); !why.empty())
       return unhealthy(503, "unavailable", "JETSTREAM",

@@ -440,10 +440,11 @@ std::string jetstream_service::log_failure() const {
 }
 
 bool jetstream_service::stands_aside() const {
-  if (const auto wait = waiting()) return !wait->watch.verdict().refusal.empty();
+  if (waiting()) return true; // from the start, or a rollout might go on before the first beat
   const auto now = running();
   return now && !now->finishing && now->parts.tools->cluster
-         && now->parts.tools->cluster->network->stands_aside();
+         && (now->parts.tools->cluster->network->stands_aside()
+             || now->board->read().is_below_floor);
 }
 
 std::shared_ptr<jetstream::usage_meter> jetstream_service::usage() const {

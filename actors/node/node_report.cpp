@@ -58,6 +58,7 @@ result<std::string> node::found_cluster() const {
   const auto refuse = [](const char* why) { return error{errc::unavailable, why}; };
   if (!*now) return refuse("the server has no JetStream");
   const std::optional<observe::meta_snapshot>& meta = (*now)->meta;
+  if (meta && meta->is_below_floor) return error{errc::unavailable, meta->failure};
   if (meta && meta->has_domain) return refuse("the server is in a JetStream cluster already");
   if (!meta || meta->is_single || meta->awaited.empty() || !p_->jetstream->found_cluster())
     return refuse("the server waits for no other one");
@@ -67,6 +68,9 @@ result<std::string> node::found_cluster() const {
 result<std::string> node::order_cluster(jetstream::operator_order::verb what,
                                         const std::string& stream) const {
   constexpr std::chrono::seconds patience{28};
+  if (const auto now = streams({}); now && *now)
+    if (const auto& meta = (*now)->meta; meta && meta->is_below_floor)
+      return error{errc::unavailable, meta->failure};
   awaited_answer<std::string> outcome;
   if (!p_->jetstream->order_cluster({what, stream, outcome.reply()}))
     return error{errc::unavailable, "the server is in no JetStream cluster"};

@@ -165,6 +165,9 @@ void liveness_core::on_tick() {
 
 beat liveness_core::next_beat() const {
   beat next = own_;
+  // A meta leader would wait for a fit node to join, and hold its cluster's API up meanwhile.
+  next.awaits_floor = own_.facts.domain_level < floor_level;
+  next.is_fit = own_.is_fit && !next.awaits_floor;
   for (const auto& [id, known] : peers_)
     if (known.is_heard) next.hears.push_back(known.state.start);
   return next;

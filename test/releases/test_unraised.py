@@ -32,6 +32,10 @@ class Unraised(ReplicaCase):
         node.binary = binary
         node.start()
 
+    def raise_level(self):
+        command = [OLD, "cluster", "upgrade", str(self.nodes[0].server.pid)]
+        wait_until(lambda: subprocess.run(command, capture_output=True).returncode == 0, "level 3")
+
     def await_refusal(self, node):
         wait_until(lambda: "level_too_low" in node.problems(), f"the problem of {node}")
         self.assertRegex(node.trouble(), "has protocol level 2.* go through release 0.3.0.*`troupe cluster upgrade`")
@@ -42,7 +46,7 @@ class Unraised(ReplicaCase):
         self.assertEqual(streams_of(self.at(node)), self.expected)
 
     def test_the_store_stays_unchanged_and_the_remedy_works(self):
-        old, *early = self.nodes
+        early = self.nodes[1:]
         before = {}
         for node in early:  # they are a majority
             node.stop()
@@ -58,15 +62,20 @@ class Unraised(ReplicaCase):
             self.assertEqual(files_of(node.store), before[node])
             self.install(node, OLD)
         self.cluster.await_health()
-        wait_until(lambda: subprocess.run([OLD, "cluster", "upgrade", str(old.server.pid)], capture_output=True).returncode == 0, "level 3")
+        self.raise_level()
         self.install(early[0], None)
         self.cluster.await_health()
         self.assert_whole(early[0])
 
-    def test_an_empty_server_does_not_join(self):
+    def test_an_empty_server_stands_aside_until_the_level_has_risen(self):
         self.empty.start()
         self.await_refusal(self.empty)
         self.assertEqual(self.nodes[0].meta()["cluster_size"], 3)
+        self.assertEqual(self.empty.server.http("/healthz?js-server-only=1")[0], 503)
+        for node in (self.nodes[0], self.empty):  # a meta leader waits 30 s for a server that may join
+            self.assertIn("S", self.at(node).insist("$JS.API.STREAM.NAMES")["streams"])
+        self.raise_level()
+        self.cluster.await_health()
 
     def test_a_server_that_returns_unraised_stays_out(self):
         late, *others = self.nodes

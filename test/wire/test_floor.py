@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import shutil
 import subprocess
 import unittest
 
@@ -60,8 +61,9 @@ class Level1(ReplicaCase):
             reader = self.reader(node, "core")
             self.at(node).c.send(b"PUB core 2\r\nhi\r\n")
             self.assertEqual(reader.next().body, b"hi")
-            for page in ("/healthz?js-enabled-only=1", "/healthz?js-server-only=1", "/jsz?consumers=1", "/varz", "/metrics", "/actorz", "/raftz", "/stopz"):
+            for page in ("/healthz?js-enabled-only=1", "/jsz?consumers=1", "/varz", "/metrics", "/actorz", "/raftz", "/stopz"):
                 self.assertEqual(node.server.http(page)[0], 200, page)
+            self.assertIn(b"JetStream waits for a majority", node.server.http("/healthz?js-server-only=1")[2])
             wait_until(lambda: "cluster_waiting" in node.problems(), "the problem")
             node.reload(node.config + "max_payload: 2MB\n" * (end == node.kill))
             second = run_binary("-js", "-a", "127.0.0.1", "-p", "-1", "-sd", node.store)
@@ -77,7 +79,9 @@ class Level1(ReplicaCase):
             wait_until(lambda: "level_too_low" in first.problems(), "the problem")
             self.assertRegex(first.trouble(), f'has protocol level {self.level}.* through release 0.3.0.* "older". Put it back')
             self.assertEqual([first.server.http(f"/healthz?{probe}=1")[0] for probe in ("js-server-only", "js-enabled-only")], [503, 200])
-            self.assertEqual(run_binary("cluster", "bootstrap", str(first.server.pid)).returncode, 1)
+            for command in ("bootstrap", "upgrade"):
+                done = run_binary("cluster", command, str(first.server.pid))
+                self.assertEqual((done.returncode, b"Put it back" in done.stderr), (1, True), done.stderr)
             self.assertEqual(files_of(first.store), before)
         self.cluster.start(second)
         self.assert_whole()
@@ -88,6 +92,19 @@ class Level1(ReplicaCase):
         self.assert_whole()
         self.cluster.start(self.nodes[2])
         self.assert_whole()
+
+    def test_empty_servers_begin_no_second_cluster_beside_a_waiting_store(self):
+        first, *empty = self.nodes
+        first.start()
+        for node in empty:
+            shutil.rmtree(node.store)
+            node.start()
+        for node in empty:
+            wait_until(lambda n=node: "level_too_low" in n.problems(), "the problem")
+            self.assertEqual(run_binary("cluster", "bootstrap", str(node.server.pid)).returncode, 1)
+        self.bootstrap(first)
+        for node in empty:
+            node.server.wait_log("JetStream joins its cluster")
 
     def test_kills_at_each_step(self):
         """A folder in the place of a file's new version holds a node before it writes that file."""

@@ -35,7 +35,7 @@ namespace troupe::jetstream {
 namespace {
 
 constexpr std::chrono::milliseconds survey_interval{250}, survey_interval_while_forming{25};
-constexpr std::chrono::seconds open_again_after{1}, warn_of_wait_after{5};
+constexpr std::chrono::seconds open_again_after{1}, warn_of_wait_after{5}, low_store_counts_for{3};
 constexpr std::size_t meta_restarts = 5;
 
 std::string unserved_level_text(level_number level) {
@@ -74,6 +74,11 @@ private:
   void obey(const operator_order& order);
   void survey();
   raft::node_facts own_facts() const;
+  /// Returns whether this node has no domain, because the one that it hears is below the floor.
+  bool awaits_floor() const {
+    const level_number level = standing_.unserved_level;
+    return domain_ == raft::domain_id{} && level != 0 && level < floor_level;
+  }
   bool is_disk_full() const;
   bool is_beyond_leaf(const raft::node_facts& other) const;
   founding_input founding_of() const;
@@ -395,7 +400,8 @@ raft::node_facts meta_actor::own_facts() const {
   raft::node_facts own = setup_.configured();
   const stream_catalog& local = *setup_.local;
   own.domain = domain_;
-  own.domain_level = domain_ != raft::domain_id{} ? context_.port.level() : floor_level;
+  if (domain_ != raft::domain_id{}) own.domain_level = context_.port.level();
+  else if (awaits_floor()) own.domain_level = standing_.unserved_level;
   // Until the streams are open, the configured limits count: a default lacks the streams' size.
   if (to_manager_) {
     own.memory_room = local.usage->memory.limit;
@@ -421,8 +427,11 @@ bool meta_actor::is_beyond_leaf(const raft::node_facts& other) const {
 founding_input meta_actor::founding_of() const {
   founding_input in{domain_, own_.has_streams, *links_, {}, is_forced_, home().now() - survey_at_};
   for (const raft::peer_state& peer : context_.port.peers()) {
-    if (!peer.is_up) continue;
     const raft::node_facts& facts = peer.facts;
+    // A node whose store waits at the floor is never up, but no second domain may begin beside it.
+    const bool has_low_store = facts.domain != raft::domain_id{} && facts.domain_level < floor_level
+                               && home().now() - peer.last_heard < low_store_counts_for;
+    if (!peer.is_up && !(has_low_store && domain_ == raft::domain_id{})) continue;
     const beating_node node{peer.id,           facts.name,       facts.domain,
                             facts.has_streams, facts.is_outpost, facts.domain_level};
     if (!is_beyond_leaf(facts)) {
@@ -518,7 +527,7 @@ void meta_actor::open(raft::domain_id domain, bool founds) {
 
 /// An unfit node hears no leader, so it could only refuse its clients' requests.
 void meta_actor::follow_own_fitness() {
-  const bool stands_aside = context_.port.stands_aside();
+  const bool stands_aside = context_.port.stands_aside() || awaits_floor();
   if (std::exchange(stands_aside_, stands_aside) == stands_aside) return;
   setup_.front->post_to_all_gates(
       [stands_aside](api_gate& gate) { gate.set_standing_aside(stands_aside); }, {});
