@@ -42,6 +42,7 @@ class Commands(unittest.TestCase):
         environment = {key: value for key, value in os.environ.items() if not key.startswith("TROUPE_")}
         environment["TROUPE_REQUIRE_PROVIDERS"] = "0"  # this test runs --all also where there is neither Java nor Maven
         environment["TROUPE_TOOLCHAIN"] = str(self.tree / "toolchain")
+        environment["XDG_CACHE_HOME"] = str(self.tree / "build/cache")
         done = subprocess.run(["bash", self.tree / "deploy" / name, *args], env=environment | variables, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode == 0, passes, done.stdout)
@@ -150,10 +151,10 @@ class Commands(unittest.TestCase):
 
     def test_a_part_that_fails_later_no_longer_counts_as_passed(self) -> None:
         self.command("test", "--long", "seeds")
-        self.assertTrue((self.tree / "build/passed/seeds").exists())
+        self.assertEqual(len(list(self.tree.glob("build/cache/troupe-test/passed/seeds-*"))), 1)
         (self.tree / "build/release/fails_once").touch()
         self.command("test", "--long", "seeds", passes=False)
-        self.assertFalse((self.tree / "build/passed/seeds").exists())
+        self.assertEqual(list(self.tree.glob("build/cache/troupe-test/passed/*")), [])
 
     def test_an_unknown_part_is_refused(self) -> None:
         for args in (("--long",), ("--long", "seed"), ("--long", "threads fuzz"), ("--long", "--ci")):
