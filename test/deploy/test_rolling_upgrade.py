@@ -132,7 +132,7 @@ class StatusPage(http.server.BaseHTTPRequestHandler):
 
 
 class PendingUpgrade(UpgradeCase):
-    def test_the_last_lines_name_it(self) -> None:
+    def test_the_last_lines_name_it_and_a_low_level_is_refused(self) -> None:
         node = self.start(server_binary(), 1).nodes[0]
         monitor = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), StatusPage))
         threading.Thread(target=monitor.serve_forever, daemon=True).start()
@@ -149,6 +149,10 @@ class PendingUpgrade(UpgradeCase):
                          [head, "level 4 enables: this; that", command, "after that no node can go back to a release without level 4"])
         self.assertEqual(notice(upgrade={"level": 3, "enables": [], "obstacle": '"b\x1b" runs 0.3.0'}),
                          [head, r'it cannot be finished while "b\x1b" runs 0.3.0', command])
+        for level, status in ((2, {"releases": {"level": 2}}), (1, {"cluster": {"meta_leader": "a"}})):
+            monitor.status = {"jetstream": status}
+            self.assertIn(f"nothing was changed, because the JetStream cluster of a has protocol level {level}",
+                          self.run_tool("rolling-upgrade", nodes, code=2).stderr)
 
 
 class SecondJetStream(ToolCase):

@@ -137,17 +137,19 @@ class OwnUpgrade:
         return f"install the version from before on {', '.join(done)}, one after the other, the last one first"
 
 
-def releases_of(monitor: str | None) -> Any:
-    """The level and the members of the node's JetStream cluster; empty if it shows none."""
-    return (pages.fetch(monitor, "statusz") or {}).get("jetstream", {}).get("releases", {})
+def jetstream_status(monitor: str | None) -> Any:
+    """That part of the node's /statusz; empty if it shows none."""
+    return (pages.fetch(monitor, "statusz") or {}).get("jetstream", {})
 
 
 def refuse_low_level(monitors: dict[str, str | None]) -> None:
     """Before any node is touched. The first new node would serve no JetStream."""
     for name, monitor in monitors.items():
-        if (level := releases_of(monitor).get("level", FLOOR_LEVEL)) < FLOOR_LEVEL:
+        status = jetstream_status(monitor)
+        unshown = 1 if status.get("cluster", {}).get("meta_leader") else FLOOR_LEVEL  # a led cluster that shows no level has the first
+        if (level := status.get("releases", {}).get("level", unshown)) < FLOOR_LEVEL:
             raise Problem(f"nothing was changed, because the JetStream cluster of {name} has protocol level {level}, and this release needs "
-                          f"level {FLOOR_LEVEL}. Run release 0.3.0 on all its servers, and then `troupe cluster upgrade`")
+                          f"level {FLOOR_LEVEL}. Upgrade it to 0.3.0 with the tool of that release, and run `troupe cluster upgrade`")
 
 
 def refuse_second_jetstream(nodes: Upgradable, repair: bool) -> None:
@@ -275,7 +277,7 @@ def pending_upgrades(monitors: dict[str, str | None]) -> list[str]:
     """One notice for each JetStream cluster whose /statusz shows a pending upgrade."""
     notices: dict[tuple[str, ...], str] = {}
     for monitor in monitors.values():
-        cluster = releases_of(monitor)
+        cluster = jetstream_status(monitor).get("releases", {})
         if pending := cluster.get("upgrade"):
             members = tuple(sorted(member["name"] for member in cluster["members"]))
             notices.setdefault(members, upgrade_notice(members, cluster["level"], pending))
