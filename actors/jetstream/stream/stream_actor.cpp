@@ -84,10 +84,10 @@ stream_actor::behavior_type stream_actor::make_behavior() {
         after_message();
       },
       [this](const finish_stream& how) -> caf::result<order_done> {
-        finishing_ = make_response_promise<order_done>();
+        const auto answer = finishing_.emplace(make_response_promise<order_done>());
         if (role_) finish(how.deleted);
         else finish_if_done();
-        return *finishing_;
+        return answer; // `finish_if_done` may have emptied `finishing_`
       },
       [this](const suspend_stream&) -> caf::result<unfiled_state_ptr> {
         suspending_ = make_response_promise<unfiled_state_ptr>();
