@@ -9,7 +9,7 @@ import unittest
 import old_release
 from harness import run_binary, wait_until
 from harness.replica_case import ON, ReplicaCase
-from harness.stored import files_of, streams_of
+from harness.stored import digests_of, streams_of
 
 OLD = old_release.binary()
 
@@ -50,7 +50,7 @@ class Unraised(ReplicaCase):
         before = {}
         for node in early:  # they are a majority
             node.stop()
-            before[node] = files_of(node.store)
+            before[node] = digests_of(node.store)
             self.install(node, None)
             self.await_refusal(node)
         for node in early:
@@ -59,7 +59,7 @@ class Unraised(ReplicaCase):
             self.assertEqual(run_binary("cluster", "bootstrap", str(node.server.pid)).returncode, 1)
         for node in early:
             node.stop()
-            self.assertEqual(files_of(node.store), before[node])
+            self.assertEqual(digests_of(node.store), before[node])
             self.install(node, OLD)
         self.cluster.await_health()
         self.raise_level()

@@ -10,7 +10,7 @@ from harness.older_member import older_member
 from harness.reload_case import troupe_only
 from harness.replica_case import ON, ReplicaCase
 from harness.server import run_binary, wait_until
-from harness.stored import files_of, streams_of
+from harness.stored import digests_of, streams_of
 
 STORES = pathlib.Path(__file__).parent / "golden/stores"
 WAITS, RISEN = "JetStream waits for a majority", "the store has risen from protocol level"
@@ -53,7 +53,7 @@ class Level1(ReplicaCase):
 
     def test_a_lone_node_serves_core_nats_and_changes_nothing(self):
         node = self.nodes[0]
-        before = files_of(node.store)
+        before = digests_of(node.store)
         for end in (node.kill, node.stop):
             node.start()
             node.server.wait_log(WAITS)
@@ -69,11 +69,11 @@ class Level1(ReplicaCase):
             second = run_binary("-js", "-a", "127.0.0.1", "-p", "-1", "-sd", node.store)
             self.assertEqual(second.returncode, 1, "the store is locked")
             end()
-            self.assertEqual(files_of(node.store), before)
+            self.assertEqual(digests_of(node.store), before)
 
     def test_an_older_member_holds_the_store_until_it_stops(self):
         first, second, _ = self.nodes
-        before = files_of(first.store)
+        before = digests_of(first.store)
         first.start()
         with older_member(first):
             wait_until(lambda: "level_too_low" in first.problems(), "the problem")
@@ -82,7 +82,7 @@ class Level1(ReplicaCase):
             for command in ("bootstrap", "upgrade"):
                 done = run_binary("cluster", command, str(first.server.pid))
                 self.assertEqual((done.returncode, b"Put it back" in done.stderr), (1, True), done.stderr)
-            self.assertEqual(files_of(first.store), before)
+            self.assertEqual(digests_of(first.store), before)
         self.cluster.start(second)
         self.assert_whole()
 

@@ -63,6 +63,6 @@ def add_consumer(a: Asker, stream: str, name: str, **config: Any) -> None:
     assert "error" not in answer, answer
 
 
-def files_of(folder: str) -> dict[str, str | None]:
+def digests_of(folder: str) -> dict[str, str | None]:
     """A digest of each file below the folder, by its path. A folder has None."""
     return {str(path): hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else None for path in pathlib.Path(folder).rglob("*")}
