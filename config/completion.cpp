@@ -3,6 +3,7 @@
 #include "config/cli.hpp"
 #include "config/flag_help.hpp"
 #include "config/subcommands.hpp"
+#include "protocol/text_list.hpp"
 
 #include <map>
 
@@ -27,13 +28,6 @@ flag_values_help values_of(const flag_help& flag) {
   if (flag.value == "<effects>") return {completes::words, stop_effect_words};
   if (flag.value == "<format>") return {completes::words, "text json"};
   return {};
-}
-
-std::string joined(const std::vector<std::string>& words, std::string_view between) {
-  std::string out;
-  for (auto& word : words)
-    out += (out.empty() ? "" : std::string(between)) + word;
-  return out;
 }
 
 std::string bash_values(const flag_values_help& values) {

@@ -9,6 +9,7 @@
 #include "protocol/peer/route_url.hpp"
 #include "protocol/service_url.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::config {
 namespace {
@@ -37,12 +38,9 @@ result<void> listen_by_flag(const std::string& text, cluster_options& o) {
 
 std::vector<std::string> split_routes(std::string_view list) {
   std::vector<std::string> out;
-  while (!list.empty()) {
-    const size_t comma = std::min(list.find(','), list.size());
-    if (const std::string_view one = trim_blanks(list.substr(0, comma)); !one.empty())
+  while (!list.empty())
+    if (const std::string_view one = trim_blanks(take_field(list, ',')); !one.empty())
       out.emplace_back(one);
-    list.remove_prefix(std::min(comma + 1, list.size()));
-  }
   return out;
 }
 

@@ -1,6 +1,7 @@
 #include "config/log_options.hpp"
 
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 #include <algorithm>
 #include <string>
@@ -11,16 +12,6 @@ namespace {
 
 constexpr std::array<std::string_view, 6> level_names = {"trace", "debug", "info",
                                                          "warn",  "error", "fatal"};
-
-template <class Names>
-std::string listed(const Names& names) {
-  std::string out;
-  for (auto name : names) {
-    out += out.empty() ? "" : ", ";
-    out += name;
-  }
-  return out;
-}
 
 troupe::error bad_override(std::string text) {
   return {errc::malformed, "log_level_override: " + std::move(text)};
@@ -41,11 +32,11 @@ result<log_level_overrides> parse_log_level_override(std::string_view text) {
     auto level = trim_blanks(part.substr(equals + 1));
     if (std::find(log_subsystems.begin(), log_subsystems.end(), name) == log_subsystems.end())
       return bad_override("unknown subsystem \"" + std::string(name) + "\", known are "
-                 + listed(log_subsystems));
+                 + joined(log_subsystems, ", "));
     auto found = std::find(level_names.begin(), level_names.end(), level);
     if (found == level_names.end())
       return bad_override("unknown level \"" + std::string(level) + "\" of " + std::string(name)
-                 + ", known are " + listed(level_names));
+                 + ", known are " + joined(level_names, ", "));
     out.emplace_back(subsystem_index(name), static_cast<log_level>(found - level_names.begin()));
   }
   return out;

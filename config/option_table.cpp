@@ -1,9 +1,10 @@
 #include "config/option_table.hpp"
 
 #include "config/option_paths.hpp"
+#include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 namespace troupe::config {
 
@@ -179,18 +180,9 @@ constexpr option_row top[] = {
     {"", "default_js_domain", map, "", live, built, "JetStream domain by account.", "*"},
 };
 
-bool same_word(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](unsigned char x, unsigned char y) {
-    return std::tolower(x) == std::tolower(y);
-  });
-}
-
 bool has_name(std::string_view names, std::string_view key) {
-  while (!names.empty()) {
-    auto end = std::min(names.find(' '), names.size());
-    if (same_word(names.substr(0, end), key)) return true;
-    names.remove_prefix(std::min(end + 1, names.size()));
-  }
+  while (!names.empty())
+    if (same_ignoring_case(take_field(names, ' '), key)) return true;
   return false;
 }
 

@@ -17,6 +17,8 @@
 #include <map>
 #include <memory>
 
+#include "protocol/text_list.hpp"
+
 namespace troupe::http {
 
 namespace {
@@ -119,9 +121,7 @@ void name_by_libraries(names_by_address& wanted) {
 std::string name_addresses(std::string_view addresses) {
   names_by_address wanted;
   while (!addresses.empty()) {
-    const size_t end = std::min(addresses.find('+'), addresses.size());
-    std::string_view text = addresses.substr(0, end);
-    addresses.remove_prefix(std::min(end + 1, addresses.size()));
+    std::string_view text = take_field(addresses, '+');
     if (text.starts_with("0x")) text.remove_prefix(2);
     uintptr_t address = 0;
     if (std::from_chars(text.data(), text.data() + text.size(), address, 16).ec == std::errc{})

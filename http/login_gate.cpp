@@ -13,6 +13,7 @@
 #include "protocol/json/writer.hpp"
 #include "protocol/subject/inbox.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::http {
 namespace {
@@ -253,11 +254,8 @@ response login_gate::logout_page(const page_call& call) const {
   constexpr int max_tickets = 16;
   int ended = 0;
   std::string_view rest = given->secret;
-  for (int n = 0; n < max_tickets && !rest.empty(); ++n) {
-    const std::string_view ticket = rest.substr(0, rest.find(','));
-    rest.remove_prefix(std::min(ticket.size() + 1, rest.size()));
-    if (port_.end_ticket(ticket, source_of(call))) ++ended;
-  }
+  for (int n = 0; n < max_tickets && !rest.empty(); ++n)
+    if (port_.end_ticket(take_field(rest, ','), source_of(call))) ++ended;
   return private_json("{\"ended\":" + std::to_string(ended) + "}");
 }
 

@@ -4,6 +4,7 @@
 
 #include "http/function_names.hpp"
 #include "http/thread_states.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::http {
 
@@ -24,10 +25,7 @@ constexpr std::string_view index_page =
     "</body></html>\n";
 
 std::string joined_arguments() {
-  std::string out;
-  for (auto& argument : command_line())
-    (out += out.empty() ? "" : std::string(1, '\0')) += argument;
-  return out;
+  return joined(command_line(), std::string(1, '\0'));
 }
 
 } // namespace

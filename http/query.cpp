@@ -1,6 +1,7 @@
 #include "http/query.hpp"
 
 #include "protocol/client/go_quote.hpp"
+#include "protocol/text_list.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -47,13 +48,10 @@ constexpr const char* range = "value out of range";
 
 query::query(std::string_view text) {
   while (!text.empty()) {
-    auto end = std::min(text.find('&'), text.size());
-    auto pair = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
+    auto pair = take_field(text, '&');
     if (pair.empty() || pair.find(';') != std::string_view::npos) continue;
-    auto equals = std::min(pair.find('='), pair.size());
-    auto name = unescape(pair.substr(0, equals), true);
-    auto value = unescape(pair.substr(std::min(equals + 1, pair.size())), true);
+    auto name = unescape(take_field(pair, '='), true);
+    auto value = unescape(pair, true);
     if (name && value) pairs_.emplace_back(std::move(*name), std::move(*value));
   }
 }

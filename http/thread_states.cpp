@@ -18,6 +18,8 @@
 #include <iterator>
 #include <mutex>
 
+#include "protocol/text_list.hpp"
+
 namespace troupe::http {
 
 namespace {
@@ -145,11 +147,8 @@ std::vector<std::string> command_line() {
   std::ifstream file("/proc/self/cmdline", std::ios::binary);
   std::string text{std::istreambuf_iterator<char>(file), {}};
   std::vector<std::string> out;
-  for (size_t at = 0; at < text.size();) {
-    auto end = std::min(text.find('\0', at), text.size());
-    if (end > at) out.push_back(text.substr(at, end - at));
-    at = end + 1;
-  }
+  for (std::string_view rest = text; !rest.empty();)
+    if (const std::string_view one = take_field(rest, '\0'); !one.empty()) out.emplace_back(one);
   return out;
 }
 

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/text_list.hpp"
+
 namespace troupe::storage {
 namespace {
 
@@ -31,11 +33,8 @@ result<lost_ranges> read_ranges(file_system& files, const std::string& path) {
   const auto text = read_part(**opened, 0, std::min(*size, most_lost_ranges * longest_line));
   if (!text) return text.error();
   lost_ranges ranges;
-  for (std::string_view rest = *text; !rest.empty() && ranges.size() < most_lost_ranges;) {
-    const std::string_view line = rest.substr(0, rest.find('\n'));
-    ranges.push_back(parse_range(line));
-    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-  }
+  for (std::string_view rest = *text; !rest.empty() && ranges.size() < most_lost_ranges;)
+    ranges.push_back(parse_range(take_field(rest, '\n')));
   join_ranges(ranges);
   return ranges;
 }

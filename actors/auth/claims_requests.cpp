@@ -6,6 +6,7 @@
 #include "protocol/auth/jwt.hpp"
 #include "protocol/auth/nkey.hpp"
 #include "protocol/auth/post_quantum.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 
@@ -226,8 +227,7 @@ result<void> claims_requests::merge(std::string_view pack) {
   std::string first;
   size_t bad = 0;
   while (!pack.empty()) {
-    const std::string_view line = pack.substr(0, pack.find('\n'));
-    pack.remove_prefix(std::min(line.size() + 1, pack.size()));
+    const std::string_view line = take_field(pack, '\n');
     if (line.empty()) continue;
     if (const auto merged = merge_line(line); !merged && bad++ == 0) first = merged.error().context;
   }

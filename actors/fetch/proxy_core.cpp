@@ -7,6 +7,7 @@
 #include "protocol/auth/loopback.hpp"
 #include "protocol/auth/user_limits.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 #include "protocol/url.hpp"
 
 namespace troupe {
@@ -48,11 +49,9 @@ bool goes_directly(const http_url& to, std::string_view no_proxy) {
   const auto ip = parse_ip(host);
   if (is_loopback_host(host)) return true;
   const std::string list = lower_case(no_proxy);
-  for (size_t from = 0; from < list.size();) {
-    const size_t end = std::min(list.find(',', from), list.size());
-    const std::string_view entry = trim_blanks(std::string_view(list).substr(from, end - from));
+  for (std::string_view rest = list; !rest.empty();) {
+    const std::string_view entry = trim_blanks(take_field(rest, ','));
     if (entry == "*" || (!entry.empty() && is_excepted(entry, host, ip, to.port))) return true;
-    from = end + 1;
   }
   return false;
 }

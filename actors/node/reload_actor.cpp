@@ -14,17 +14,11 @@
 #include "actors/observe/logger.hpp"
 #include "actors/workers/lane_board.hpp"
 #include "protocol/rollback.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 
 namespace {
-
-/// Errors of a file in one text, as the NATS server prints them.
-std::string joined(const std::vector<config::diagnostic>& list) {
-  std::string out;
-  for (const config::diagnostic& d : list) out += (out.empty() ? "" : "\n") + d.to_string();
-  return out;
-}
 
 void record_refused_reload(const std::string& why) {
   observe::incident event;
@@ -42,7 +36,7 @@ public:
     if (!parts_.hooks.read || before->options->config_file.empty())
       return "can only reload config when a file is provided using -c or --config";
     config::load_result loaded = parts_.hooks.read();
-    if (!loaded.ok()) return joined(loaded.errors);
+    if (!loaded.ok()) return joined(loaded.errors, "\n", &config::diagnostic::to_string);
     // First, since `validate` would advise adding an operator, which no reload can do either.
     if (!before->options->operators.enabled() && !loaded.options.operators.enabled())
       if (auto stays = check_resolver_stays(*before->options, loaded.options); !stays) return stays.error().context;

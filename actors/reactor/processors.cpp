@@ -12,6 +12,8 @@
 #include <thread>
 #include <utility>
 
+#include "protocol/text_list.hpp"
+
 namespace troupe {
 
 namespace {
@@ -40,11 +42,8 @@ int limit_of_group(const std::string& folder, bool second_version) {
 }
 
 bool has_word(std::string_view list, std::string_view word) {
-  while (!list.empty()) {
-    const size_t end = std::min(list.find(','), list.size());
-    if (list.substr(0, end) == word) return true;
-    list.remove_prefix(std::min(end + 1, list.size()));
-  }
+  while (!list.empty())
+    if (take_field(list, ',') == word) return true;
   return false;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "http/render.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::http {
 namespace {
@@ -26,12 +27,11 @@ void write_stop_objection(json_writer& w, const stop_objection& objection) {
 result<stopz_options> parse_stopz(const query& params) {
   stopz_options out;
   for (std::string_view rest = params.get("accept"); !rest.empty();) {
-    const std::string_view word = rest.substr(0, rest.find(','));
+    const std::string_view word = take_field(rest, ',');
     const stop_effect* const effect = std::ranges::find(all_stop_effects, word, name_of_effect);
     if (effect == std::end(all_stop_effects))
       return error{errc::malformed, "accept takes a list of offline, no_quorum and lost"};
     out.accepted.insert(*effect);
-    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
   }
   return out;
 }

@@ -12,6 +12,7 @@
 #include "protocol/auth/post_quantum.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/json/value.hpp"
+#include "protocol/text_list.hpp"
 #include "protocol/utf8.hpp"
 
 namespace troupe::http {
@@ -86,10 +87,7 @@ json_value cluster_of(json_value s) {
 }
 
 std::string joined_texts(json_value list) {
-  std::string out;
-  for (const json_value one : list.items())
-    out += (out.empty() ? "" : ", ") + printable(one.text());
-  return out;
+  return joined(list.items(), ", ", [](json_value one) { return printable(one.text()); });
 }
 
 std::string verdict_text(json_value s) {

@@ -2,10 +2,11 @@
 
 #include "protocol/hex.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <array>
-#include <cctype>
 #include <utility>
 
 namespace troupe {
@@ -190,13 +191,6 @@ void append_known(const certificate_subject& subject, const known_attribute& kin
   if (!step.empty()) steps.push_back(std::move(step));
 }
 
-std::string joined_from_the_end(const std::vector<std::string>& steps) {
-  std::string out;
-  for (auto step = steps.rbegin(); step != steps.rend(); ++step)
-    out += (out.empty() ? "" : ",") + *step;
-  return out;
-}
-
 } // namespace
 
 std::optional<distinguished_name> parse_distinguished_name(std::string_view text) {
@@ -237,7 +231,7 @@ std::optional<distinguished_name> name_of(const certificate_subject& subject) {
 std::string known_subject_text(const certificate_subject& subject) {
   std::vector<std::string> steps;
   for (const known_attribute& kind : known) append_known(subject, kind, steps);
-  return joined_from_the_end(steps);
+  return joined(steps | std::views::reverse, ",");
 }
 
 std::string full_subject_text(const certificate_subject& subject) {
@@ -246,7 +240,7 @@ std::string full_subject_text(const certificate_subject& subject) {
     for (const subject_attribute& a : rdn)
       if (known_name(a.oid).empty()) steps.push_back(a.oid + "=" + der_text(a));
   for (const known_attribute& kind : known) append_known(subject, kind, steps);
-  return joined_from_the_end(steps);
+  return joined(steps | std::views::reverse, ",");
 }
 
 std::string domain_components_text(const certificate_subject& subject) {

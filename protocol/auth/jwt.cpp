@@ -13,6 +13,7 @@
 #include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 namespace {
@@ -442,9 +443,7 @@ claim_strings blocks_of(std::string_view text) {
   claim_strings blocks;
   bool after_dashes = false;
   while (!text.empty()) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = trim_lines(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    const std::string_view line = trim_lines(take_field(text, '\n'));
     if (line.empty()) continue;
     const bool dashes = line.starts_with("---");
     if (!dashes && after_dashes) blocks.emplace_back(line);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "protocol/subject/subject.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 namespace {
@@ -105,26 +106,19 @@ constexpr call_row call_rows[] = {
      "system_response"},
 };
 
-/// Takes the token at the front of `rest`, and the dot after it. Empty if there is none.
-std::string_view take_token(std::string_view& rest) {
-  const std::string_view token = rest.substr(0, rest.find(token_separator));
-  rest.remove_prefix(std::min(token.size() + 1, rest.size()));
-  return token;
-}
-
 /// What follows `$JS.API.` or `$JS.<domain>.API.`; empty if the subject is none of the API's.
 std::string_view strip_prefix(std::string_view subject, std::string_view& domain) {
-  if (take_token(subject) != "$JS") return {};
-  const std::string_view second = take_token(subject);
+  if (take_field(subject, token_separator) != "$JS") return {};
+  const std::string_view second = take_field(subject, token_separator);
   if (second == "API") return subject;
-  if (second.empty() || take_token(subject) != "API") return {};
+  if (second.empty() || take_field(subject, token_separator) != "API") return {};
   domain = second;
   return subject;
 }
 
 bool take_part(std::string_view& rest, part what, api_subject& out) {
   if (what == part::none) return true;
-  const std::string_view token = take_token(rest);
+  const std::string_view token = take_field(rest, token_separator);
   if (what == part::account) out.account = token;
   if (what == part::stream) out.stream = token;
   if (what == part::consumer) out.consumer = token;

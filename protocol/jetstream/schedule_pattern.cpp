@@ -8,6 +8,7 @@
 #include "protocol/jetstream/api_time.hpp"
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 namespace {

@@ -11,6 +11,7 @@
 #include "protocol/line_word.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 namespace {
@@ -22,16 +23,10 @@ constexpr char scoped_ack_mark = '?';
 constexpr std::string_view term_start = " .", users_term = " .users=", implied_term = " .implied",
                            lost_term = " .lost", kept_term = " .kept=", reads_term = " .reads=";
 
-std::string_view take_scope_word(std::string_view& rest, char separator) {
-  const std::string_view word = rest.substr(0, rest.find(separator));
-  rest.remove_prefix(std::min(word.size() + 1, rest.size()));
-  return word;
-}
-
 bool lists_hash(std::string_view list, std::string_view wanted) {
   if (wanted.size() != owner_digits) return false;
   while (list.size() >= owner_digits) {
-    const std::string_view one = take_scope_word(list, ',');
+    const std::string_view one = take_field(list, ',');
     if (one == wanted || one.size() != owner_digits) return one == wanted;
   }
   return false;
@@ -129,7 +124,7 @@ std::optional<request_scope> request_scope::of(std::string_view headers) {
   scope.reads_ = scope.terms_.substr(std::min(scope.terms_.find(reads_term), scope.terms_.size()));
   scope.terms_.remove_suffix(scope.reads_.size());
   if (scope.reads_.size() > max_scope_read_bytes) scope.reads_ = {};
-  scope.owners_ = take_scope_word(scope.names_, ' ');
+  scope.owners_ = take_field(scope.names_, ' ');
   if (scope.owners_.size() > most_scope_owners * (owner_digits + 1)) scope.owners_ = {};
   return scope;
 }
@@ -142,7 +137,7 @@ std::optional<std::string_view> request_scope::term(std::string_view key) const 
   const std::size_t at = terms_.find(key);
   if (at == std::string_view::npos) return std::nullopt;
   std::string_view rest = terms_.substr(at + key.size());
-  return take_scope_word(rest, ' ');
+  return take_field(rest, ' ');
 }
 
 std::string_view request_scope::user() const {
@@ -176,7 +171,7 @@ std::string_view request_scope::kept_subjects() const { return term(kept_term).v
 std::vector<bool> request_scope::named(std::span<const std::string> sorted) const {
   std::vector<std::size_t> ends(sorted.size() + 1); // of the longest match that begins there
   for (std::string_view rest = names_; !rest.empty();) {
-    std::string_view name = take_scope_word(rest, ' ');
+    std::string_view name = take_field(rest, ' ');
     const bool is_prefix = name.ends_with('*');
     if (is_prefix) name.remove_suffix(1);
     const auto first = std::lower_bound(sorted.begin(), sorted.end(), name);

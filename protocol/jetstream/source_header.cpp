@@ -5,6 +5,7 @@
 
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/subject/account_functions.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 
@@ -41,10 +42,8 @@ std::optional<source_position> read_source_header(std::string_view value) {
   // The words end up in the lines of a checkpoint, and the message may stem from an archive.
   if (value.find('\n') != std::string_view::npos) return std::nullopt;
   std::array<std::string_view, count> words;
-  for (std::string_view& one : words) {
-    one = value.substr(0, value.find(' '));
-    value.remove_prefix(std::min(one.size() + 1, value.size()));
-  }
+  for (std::string_view& one : words)
+    one = take_field(value, ' ');
   source_position at{std::string(words[stream]), parse_sequence_text(words[sequence]),
                      std::string(words[identity])};
   if (at.key.empty() || words[sequence].empty() || at.sequence > INT64_MAX) return std::nullopt;

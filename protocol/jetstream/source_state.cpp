@@ -5,6 +5,7 @@
 
 #include "protocol/jetstream/value_text.hpp"
 #include "protocol/subject/subject.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 

@@ -95,10 +95,4 @@ std::optional<uint64_t> parse_exact_number(std::string_view text) {
   return number;
 }
 
-std::string_view take_field(std::string_view& rest, char separator) {
-  const std::string_view field = rest.substr(0, rest.find(separator));
-  rest.remove_prefix(std::min(field.size() + 1, rest.size()));
-  return field;
-}
-
 } // namespace troupe

@@ -21,7 +21,4 @@ uint64_t parse_sequence_text(std::string_view text);
 /// Digits alone; nothing for any other text and for a number beyond 64 bits.
 std::optional<uint64_t> parse_exact_number(std::string_view text);
 
-/// Cuts the text up to `separator`, and the separator, off the front of `rest`.
-std::string_view take_field(std::string_view& rest, char separator);
-
 } // namespace troupe

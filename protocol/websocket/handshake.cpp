@@ -6,6 +6,7 @@
 #include <array>
 
 #include "protocol/host_port.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::websocket {
 
@@ -118,12 +119,9 @@ void read_cookies(const http_request& r, const upgrade_rules& rules, upgrade_fac
     if (!same_ignoring_case(header, "Cookie")) continue;
     std::string_view rest = value;
     while (!rest.empty()) {
-      const size_t end = std::min(rest.find(';'), rest.size());
-      const std::string_view one = trim_blanks(rest.substr(0, end));
-      rest.remove_prefix(std::min(end + 1, rest.size()));
-      const size_t equals = std::min(one.find('='), one.size());
-      const std::string_view name = trim_blanks(one.substr(0, equals));
-      take_cookie(name, one.substr(std::min(equals + 1, one.size())), rules, facts);
+      std::string_view one = trim_blanks(take_field(rest, ';'));
+      const std::string_view name = trim_blanks(take_field(one, '='));
+      take_cookie(name, one, rules, facts);
     }
   }
 }

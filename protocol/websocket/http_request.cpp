@@ -5,6 +5,7 @@
 #include <format>
 #include <optional>
 
+#include "protocol/text_list.hpp"
 #include "protocol/url.hpp"
 
 namespace troupe::websocket {
@@ -182,13 +183,8 @@ bool http_request::has(std::string_view name) const {
 bool http_request::has_token(std::string_view name, std::string_view token) const {
   for (auto& [key, value] : headers) {
     if (!same_ignoring_case(key, name)) continue;
-    std::string_view rest = value;
-    while (true) {
-      const size_t comma = rest.find(',');
-      if (same_ignoring_case(trim_blanks(rest.substr(0, comma)), token)) return true;
-      if (comma == std::string_view::npos) break;
-      rest.remove_prefix(comma + 1);
-    }
+    for (std::string_view rest = value; !rest.empty();)
+      if (same_ignoring_case(trim_blanks(take_field(rest, ',')), token)) return true;
   }
   return false;
 }

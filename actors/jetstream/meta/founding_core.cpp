@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/text_list.hpp"
+
 namespace troupe::jetstream {
 namespace {
 
@@ -15,12 +17,7 @@ constexpr std::chrono::milliseconds settle_time{50}, time_per_rank{2000};
 /// After a longer pause this node has not read yet whether the others have founded meanwhile.
 constexpr std::chrono::milliseconds longest_step_delay{500};
 
-std::string comma_list(const std::vector<std::string>& names) {
-  std::string out;
-  for (const std::string& name : names)
-    out.append(out.empty() ? "" : ", ").append(name);
-  return out;
-}
+std::string comma_list(const std::vector<std::string>& names) { return joined(names, ", "); }
 
 bool has_streams_in(const founding_input& in, raft::domain_id domain) {
   return (domain == in.domain && in.has_streams)
