@@ -7,6 +7,7 @@
 #include "config/option_table.hpp"
 #include "config/reference_page.hpp"
 #include "config/subcommands.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/text.hpp"
 
 #include <algorithm>
@@ -473,11 +474,8 @@ result<signal_request> parse_signal(const std::string& text, const parse_environ
   }
   out.is_prefix = out.pid.ends_with('*');
   if (out.is_prefix) out.pid.pop_back();
-  int64_t n = 0;
-  auto first = out.pid.data();
-  auto [end, ec] = std::from_chars(first, first + out.pid.size(), n);
   // Zero and negative numbers mean groups of processes to the kernel, -1 all there are.
-  if (!out.pid.empty() && (ec != std::errc{} || end != first + out.pid.size() || n <= 0))
+  if (!out.pid.empty() && parse_number<int64_t>(out.pid).value_or(0) <= 0)
     return bad("invalid pid: " + out.pid);
   struct entry {
     std::string_view name;

@@ -5,6 +5,7 @@
 #include "config/open_blocks.hpp"
 #include "config/option_table.hpp"
 #include "protocol/client/go_quote.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/utf8.hpp"
 
 #include <algorithm>
@@ -64,11 +65,7 @@ std::optional<int64_t> unit_factor(std::string_view suffix) {
 }
 
 bool is_valid_date(std::string_view s) {
-  auto number = [&](size_t at, size_t n) {
-    int x = 0;
-    std::from_chars(s.data() + at, s.data() + at + n, x);
-    return x;
-  };
+  auto number = [&](size_t at, size_t n) { return leading_number<int>(s.substr(at, n)).value_or(0); };
   std::chrono::year_month_day day{std::chrono::year{number(0, 4)},
                                   std::chrono::month{static_cast<unsigned>(number(5, 2))},
                                   std::chrono::day{static_cast<unsigned>(number(8, 2))}};

@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 
+#include "protocol/number_text.hpp"
 #include "protocol/text_list.hpp"
 
 namespace troupe::http {
@@ -123,9 +124,7 @@ std::string name_addresses(std::string_view addresses) {
   while (!addresses.empty()) {
     std::string_view text = take_field(addresses, '+');
     if (text.starts_with("0x")) text.remove_prefix(2);
-    uintptr_t address = 0;
-    if (std::from_chars(text.data(), text.data() + text.size(), address, 16).ec == std::errc{})
-      wanted[address];
+    if (const auto address = leading_number<uintptr_t>(text, 16)) wanted[*address];
   }
   if (!wanted.empty()) name_by_program(wanted);
   name_by_libraries(wanted);

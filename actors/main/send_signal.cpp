@@ -12,6 +12,8 @@
 #include <fstream>
 #include <vector>
 
+#include "protocol/number_text.hpp"
+
 namespace troupe {
 
 namespace {
@@ -55,12 +57,9 @@ std::string cannot_signal(const config::signal_request& request, pid_t pid) {
 result<std::vector<pid_t>> find_servers(const config::signal_request& request) {
   std::vector<pid_t> targets;
   if (!request.pid.empty() && !request.is_prefix) {
-    pid_t pid = 0;
-    auto [end, failed] =
-      std::from_chars(request.pid.data(), request.pid.data() + request.pid.size(), pid);
-    if (failed != std::errc() || end != request.pid.data() + request.pid.size())
-      return error{errc::malformed, "invalid pid: " + request.pid};
-    targets.push_back(pid);
+    const auto pid = parse_number<pid_t>(request.pid);
+    if (!pid) return error{errc::malformed, "invalid pid: " + request.pid};
+    targets.push_back(*pid);
   } else {
     targets = running_servers();
     if (request.is_prefix) {

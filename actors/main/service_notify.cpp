@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -14,6 +13,7 @@
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "protocol/number_text.hpp"
 
 namespace troupe {
 
@@ -31,9 +31,8 @@ std::chrono::microseconds watchdog_span() {
   std::string span = take_variable("WATCHDOG_USEC");
   std::string pid = take_variable("WATCHDOG_PID");
   if (!pid.empty() && pid != std::to_string(::getpid())) return {};
-  int64_t n = 0;
-  auto [end, ec] = std::from_chars(span.data(), span.data() + span.size(), n);
-  if (ec != std::errc{} || end != span.data() + span.size() || n <= 0) return {};
+  const int64_t n = parse_number<int64_t>(span).value_or(0);
+  if (n <= 0) return {};
   return std::chrono::microseconds{n};
 }
 

@@ -1,7 +1,6 @@
 #include "actors/mqtt/stream_tenants.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +19,7 @@
 #include "actors/reactor/processors.hpp"
 #include "actors/session/client_hub.hpp"
 #include "protocol/jetstream/session_stream_rules.hpp"
+#include "protocol/number_text.hpp"
 
 namespace troupe::mqtt {
 
@@ -218,9 +218,7 @@ private:
     if (!ack.is_ok() && !is_superseded)
       port_.report("retained", "a will is not retained: " + ack.why());
     const std::string_view number = m.subject.substr(m.subject.rfind('.') + 1);
-    uint64_t seq = 0;
-    std::from_chars(number.data(), number.data() + number.size(), seq);
-    core_.on_will_answer(stream_seq{seq},
+    core_.on_will_answer(stream_seq{leading_number<uint64_t>(number).value_or(0)},
                          is_superseded ? will_verdict::superseded : will_verdict::current);
   }
   /// At most ten times a second, and once more after the last turn.

@@ -4,11 +4,11 @@
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
-#include <charconv>
 #include <exception>
 #include <utility>
 
 #include "actors/observe/logger.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/rollback.hpp"
 #include "protocol/subject/private_subject.hpp"
 
@@ -24,11 +24,7 @@ size_t weight(const internal_message& m) {
   return m.subject.size() + m.reply.size() + m.payload.size();
 }
 
-uint64_t number_in(std::string_view text) {
-  uint64_t n = 0;
-  auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), n);
-  return ec == std::errc{} && end == text.data() + text.size() ? n : 0;
-}
+uint64_t number_in(std::string_view text) { return parse_number<uint64_t>(text).value_or(0); }
 
 } // namespace
 

@@ -1,12 +1,12 @@
 #include "actors/routing/latency_core.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "protocol/headers.hpp"
 #include "protocol/json/reader.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/time_text.hpp"
 
 namespace troupe::routing {
@@ -50,9 +50,7 @@ std::vector<std::string_view> split(std::string_view text, char separator) {
 
 /// Whether the lowest bit of one or two hexadecimal digits is set.
 bool flag_is_set(std::string_view hex) {
-  unsigned n = 0;
-  const auto [end, failed] = std::from_chars(hex.data(), hex.data() + hex.size(), n, 16);
-  return failed == std::errc{} && end == hex.data() + hex.size() && (n & 1) != 0;
+  return (parse_number<unsigned>(hex, 16).value_or(0) & 1) != 0;
 }
 
 class tracing_headers {

@@ -1,11 +1,11 @@
 #include "actors/routing/message_trace.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "actors/observe/snapshots.hpp"
 #include "protocol/headers.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/text.hpp"
 #include "protocol/time_text.hpp"
 #include "protocol/subject/private_subject.hpp"
@@ -24,11 +24,9 @@ int64_t wall_ns() { return observe::wall_now().time_since_epoch().count(); }
 bool is_sampled(std::string_view parent) {
   if (std::count(parent.begin(), parent.end(), '-') != 3) return false;
   const std::string_view flags = parent.substr(parent.rfind('-') + 1);
-  unsigned n = 0;
-  const auto [end, failed] = std::from_chars(flags.data(), flags.data() + flags.size(), n, 16);
+  const unsigned n = parse_number<unsigned>(flags, 16).value_or(0);
   constexpr unsigned highest = 0x7f;  // Go reads a signed byte
-  return flags.size() == 2 && failed == std::errc{} && end == flags.data() + flags.size()
-         && n <= highest && (n & 1) != 0;
+  return flags.size() == 2 && n <= highest && (n & 1) != 0;
 }
 
 bool is_yes(std::string_view text) {

@@ -1,9 +1,9 @@
 #include "actors/session/rate_limit_core.hpp"
 
-#include <charconv>
 #include <string_view>
 
 #include "actors/auth/tagged_roles.hpp"
+#include "protocol/number_text.hpp"
 
 namespace troupe {
 namespace {
@@ -109,10 +109,8 @@ tagged_rate_limit rate_limit_of_tags(std::span<const std::string> tags) {
                              : key == "troupe.rate_bytes" ? &out.limit.bytes
                                                           : nullptr;
     const std::string_view number = tag.substr(std::min(key.size() + 1, tag.size()));
-    const char* const end = number.data() + number.size();
-    std::int64_t rate = 0;
-    if (to != nullptr && std::from_chars(number.data(), end, rate).ptr == end && rate > 0)
-      *to = rate;
+    const std::int64_t rate = parse_number<std::int64_t>(number).value_or(0);
+    if (to != nullptr && rate > 0) *to = rate;
     else out.ignored = tag;
   }
   return out;

@@ -1,13 +1,13 @@
 #include "actors/system/peer_watch.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "actors/observe/logger.hpp"
 #include "actors/system/system_request.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/number_text.hpp"
 
 namespace troupe {
 namespace {
@@ -162,14 +162,9 @@ void peer_watch::count_everywhere(const std::string& account, std::string_view r
 
 void peer_watch::on_count(const routing::internal_message& m) {
   const std::string_view tail = std::string_view(m.subject).substr(inbox_.size() + 1);
-  uint64_t number = 0;
-  uint32_t count = 0;
-  std::from_chars(tail.data(), tail.data() + tail.size(), number);
-  const auto it = polls_.find(number);
+  const auto it = polls_.find(leading_number<uint64_t>(tail).value_or(0));
   if (it == polls_.end()) return;
-  const std::string_view body = m.body();
-  if (std::from_chars(body.data(), body.data() + body.size(), count).ec == std::errc{})
-    it->second.sum += count;
+  it->second.sum += leading_number<uint32_t>(m.body()).value_or(0);
   if (--it->second.awaited == 0) finish(it);
 }
 

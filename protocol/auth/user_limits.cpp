@@ -3,8 +3,9 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 #include <string>
+
+#include "protocol/number_text.hpp"
 
 namespace troupe {
 namespace {
@@ -14,10 +15,8 @@ constexpr unsigned mapped_bits = 96; // of ::ffff:0:0/96
 constexpr unsigned all_bits = 128;
 
 std::optional<unsigned> number(std::string_view text, unsigned max) {
-  unsigned n = 0;
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (failed != std::errc() || end != text.data() + text.size() || n > max) return {};
-  return n;
+  const auto n = parse_number<unsigned>(text);
+  return n && *n <= max ? n : std::nullopt;
 }
 
 bool is_mapped(const std::array<uint8_t, 16>& address) {

@@ -1,10 +1,9 @@
 #include "protocol/jetstream/api_request.hpp"
 
-#include <charconv>
-
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/request_reader.hpp"
 #include "protocol/jetstream/scope_header.hpp"
+#include "protocol/number_text.hpp"
 
 namespace troupe {
 
@@ -42,10 +41,7 @@ std::optional<api_error> check_required_api_level(std::string_view headers, int 
     wanted = find_header(headers.substr(find_header_key(headers, key)), key);
   if (!wanted || wanted->empty()) return std::nullopt;
   const std::string_view text = wanted->substr(wanted->starts_with('+') ? 1 : 0);
-  int64_t n = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, failure] = std::from_chars(text.data(), end, n);
-  if (failure == std::errc() && stop == end && n <= level) return std::nullopt;
+  if (const auto n = parse_number<int64_t>(text); n && *n <= level) return std::nullopt;
   return make_api_error(api_errc::required_api_level);
 }
 

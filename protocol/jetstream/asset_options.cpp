@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 
 #include "protocol/jetstream/asset_metadata.hpp"
 #include "protocol/jetstream/cold_rules.hpp"
 #include "protocol/jetstream/refusal.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
 
@@ -58,11 +58,8 @@ std::optional<key_tokens> parse_key_tokens(std::string_view list) {
   for (bool is_last = false; !is_last;) {
     const std::size_t comma = list.find(',');
     const std::string_view item = trim_blanks(list.substr(0, comma));
-    unsigned token = 0;
-    const char* const end = item.data() + item.size();
-    if (std::from_chars(item.data(), end, token).ptr != end || token == 0
-        || token > highest_key_token)
-      return std::nullopt;
+    const unsigned token = parse_number<unsigned>(item).value_or(0);
+    if (token == 0 || token > highest_key_token) return std::nullopt;
     bits |= std::uint32_t{1} << (token - 1);
     is_last = comma == std::string_view::npos;
     list.remove_prefix(is_last ? 0 : comma + 1);

@@ -1,11 +1,11 @@
 #include "protocol/jetstream/pull_request.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "protocol/headers.hpp"
 #include "protocol/jetstream/request_bounds.hpp"
 #include "protocol/jetstream/request_reader.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/text.hpp"
 #include "protocol/time_text.hpp"
 
@@ -47,10 +47,7 @@ pull_refusal bad_request(std::string_view why) {
 /// A number of messages; what is none asks for one.
 int64_t batch_of(std::string_view text) {
   if (text.starts_with('+') && text.size() > 1 && is_digit(text[1])) text.remove_prefix(1);
-  int64_t n = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, failure] = std::from_chars(text.data(), end, n);
-  return failure == std::errc() && stop == end ? n : 1;
+  return parse_number<int64_t>(text).value_or(1);
 }
 
 std::optional<pull_refusal> check_group(const priority_request& request,

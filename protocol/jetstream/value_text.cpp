@@ -1,8 +1,8 @@
 #include "protocol/jetstream/value_text.hpp"
 
 #include <algorithm>
-#include <charconv>
 
+#include "protocol/number_text.hpp"
 #include "protocol/text.hpp"
 
 namespace troupe {
@@ -89,10 +89,7 @@ uint64_t parse_sequence_text(std::string_view text) {
 }
 
 std::optional<uint64_t> parse_exact_number(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (fault != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return parse_number<uint64_t>(text);
 }
 
 } // namespace troupe

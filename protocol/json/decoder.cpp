@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "protocol/json/syntax.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/utf8.hpp"
 
 namespace troupe {
@@ -15,10 +16,7 @@ constexpr size_t max_number_excerpt = 1024; // in errors
 /// The code unit of a `\uXXXX` at the front of `text`; -1: there is none.
 int escaped_unit(std::string_view text) {
   if (text.size() < u_escape_bytes || !text.starts_with("\\u")) return -1;
-  int unit = 0;
-  const char* const end = text.data() + u_escape_bytes;
-  const auto [stop, failure] = std::from_chars(end - 4, end, unit, 16);
-  return failure == std::errc() && stop == end ? unit : -1;
+  return parse_number<int>(text.substr(2, 4), 16).value_or(-1);
 }
 
 /// Takes the `\uXXXX` at the front of `text`, or the two of a surrogate pair.

@@ -1,9 +1,9 @@
 #include "protocol/json/reader.hpp"
 
-#include <charconv>
 #include <string>
 #include <system_error>
 
+#include "protocol/number_text.hpp"
 #include "protocol/utf8.hpp"
 
 namespace troupe {
@@ -15,10 +15,7 @@ char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c
 int code_unit(std::string_view json, size_t at) {
   constexpr size_t size = 6;
   if (at + size > json.size() || json[at] != '\\' || json[at + 1] != 'u') return -1;
-  int unit = 0;
-  const char* const end = json.data() + at + size;
-  const auto [stop, failed] = std::from_chars(end - 4, end, unit, 16);
-  return failed == std::errc() && stop == end ? unit : -1;
+  return parse_number<int>(json.substr(at + 2, 4), 16).value_or(-1);
 }
 
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 
 #include "protocol/line_word.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/subject/account_functions.hpp"
 #include "protocol/subject/transform_functions.hpp"
 #include "protocol/text.hpp"
@@ -35,10 +35,7 @@ error bad_subject() { return {errc::malformed, "invalid subject"}; }
 
 std::optional<int64_t> integer(std::string_view text) {
   if (text.size() > 1 && text[0] == '+' && text[1] != '-') text.remove_prefix(1);
-  int64_t n = 0;
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (failed != std::errc() || end != text.data() + text.size()) return {};
-  return n;
+  return parse_number<int64_t>(text);
 }
 
 /// N of "$N". Others use such tokens for themselves: not a number is not an error but plain text.

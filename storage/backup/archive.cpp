@@ -3,6 +3,7 @@
 #include <charconv>
 #include <utility>
 
+#include "protocol/number_text.hpp"
 #include "storage/bytes.hpp"
 
 namespace troupe::storage {
@@ -25,11 +26,7 @@ struct tar_header {
     return field.substr(0, field.find('\0'));
   }
   std::optional<uint64_t> octal(size_t at, size_t size) const {
-    const std::string_view digits = text(at, size);
-    uint64_t n = 0;
-    if (std::from_chars(digits.data(), digits.data() + digits.size(), n, 8).ec != std::errc{})
-      return std::nullopt;
-    return n;
+    return leading_number<uint64_t>(text(at, size), 8);
   }
   std::string name() const {
     std::string prefix(text(345, 155));

@@ -1,10 +1,10 @@
 #include "storage/backup/archive_documents.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
 #include "protocol/jetstream/request_reader.hpp"
+#include "protocol/number_text.hpp"
 #include "storage/backup/archive.hpp"
 
 namespace troupe::storage {
@@ -85,9 +85,8 @@ uint64_t take_count(json_decoder& d) {
 }
 
 stream_seq sequence_key(json_decoder& d, std::string_view key) {
-  uint64_t n = 0;
-  const char* const end = key.data() + key.size();
-  if (std::from_chars(key.data(), end, n).ptr != end || n == 0) d.fail("expected a sequence");
+  const uint64_t n = parse_number<uint64_t>(key).value_or(0);
+  if (n == 0) d.fail("expected a sequence");
   return stream_seq{n};
 }
 

@@ -1,9 +1,9 @@
 #include "storage/files/file_system.hpp"
 
-#include <charconv>
 #include <exception>
 
 #include "protocol/exception_text.hpp"
+#include "protocol/number_text.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -40,9 +40,7 @@ std::vector<result<void>> file_system::sync_all(std::span<file* const> all) {
 uint64_t file_number(std::string_view name, std::string_view suffix) {
   if (!name.ends_with(suffix) || name.starts_with('0')) return 0;
   name.remove_suffix(suffix.size());
-  uint64_t number = 0;
-  const auto [end, code] = std::from_chars(name.data(), name.data() + name.size(), number);
-  return code == std::errc{} && end == name.data() + name.size() ? number : 0;
+  return parse_number<uint64_t>(name).value_or(0);
 }
 
 result<std::string> read_file(file_system& files, const std::string& path) {

@@ -1,7 +1,6 @@
 #include "actors/mqtt/channel/account_channel.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <utility>
 
@@ -9,6 +8,7 @@
 #include "protocol/json/writer.hpp"
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/subject/account_functions.hpp"
 #include "protocol/subject/subject.hpp"
 
@@ -28,10 +28,7 @@ constexpr size_t most_input_bytes = size_t{96} << 20, input_bytes_per_turn = siz
 constexpr size_t shared_body_bytes = 4096;
 
 uint64_t number_at(std::string_view subject, size_t token) {
-  const std::string_view text = token_at(subject, token);
-  uint64_t n = 0;
-  std::from_chars(text.data(), text.data() + text.size(), n);
-  return n;
+  return leading_number<uint64_t>(token_at(subject, token)).value_or(0);
 }
 
 uint64_t key_of_hash(std::string_view hash) {

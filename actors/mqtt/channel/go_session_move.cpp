@@ -1,7 +1,6 @@
 #include "actors/mqtt/channel/go_session_move.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "actors/mqtt/channel/store_finder.hpp"
@@ -15,6 +14,7 @@
 #include "protocol/mqtt/message_headers.hpp"
 #include "protocol/mqtt/store_subjects.hpp"
 #include "protocol/mqtt/topic.hpp"
+#include "protocol/number_text.hpp"
 #include "protocol/subject/account_functions.hpp"
 
 namespace troupe::mqtt {
@@ -30,9 +30,7 @@ int64_t unix_ns_of(const json_value& time) {
 }
 
 packet_id packet_id_in(std::string_view text) {
-  uint16_t id = 0;
-  std::from_chars(text.data(), text.data() + text.size(), id);
-  return packet_id{id};
+  return packet_id{leading_number<uint16_t>(text).value_or(0)};
 }
 
 } // namespace

@@ -1,9 +1,9 @@
 #include "protocol/jetstream/client/api_response.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "protocol/client/go_quote.hpp"
+#include "protocol/number_text.hpp"
 
 namespace troupe {
 
@@ -75,10 +75,7 @@ bool api_response::lacks_session_stream() const {
 std::optional<std::uint64_t> api_response::actual_last_sequence() const {
   if (!refusal_ || !is(api_errc::stream_wrong_last_sequence)) return std::nullopt;
   const std::string& text = refusal_->description;
-  std::uint64_t last = 0;
-  const auto parsed =
-      std::from_chars(text.data() + (text.rfind(' ') + 1), text.data() + text.size(), last);
-  return parsed.ec == std::errc() ? std::optional(last) : std::nullopt;
+  return leading_number<std::uint64_t>(text.substr(text.rfind(' ') + 1));
 }
 
 bool is_error_response(std::string_view response) {
