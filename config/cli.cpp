@@ -137,12 +137,7 @@ const char* parse_int(std::string_view s, int64_t& out) {
 }
 
 /// "optional", in any case.
-bool is_optional(std::string_view text) {
-  constexpr std::string_view word = "optional";
-  return std::equal(text.begin(), text.end(), word.begin(), word.end(), [](char a, char b) {
-    return std::tolower(static_cast<unsigned char>(a)) == b;
-  });
-}
+bool is_optional(std::string_view text) { return same_ignoring_case(text, "optional"); }
 
 struct scanned {
   flag_values flags;

@@ -1,9 +1,9 @@
 #include "config/lexer.hpp"
 
+#include "protocol/hex.hpp"
 #include "protocol/text.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 namespace troupe::config {
 
@@ -26,13 +26,6 @@ bool is_boolean_word(std::string_view s) {
   auto word = lower_case(s);
   return word == "true" || word == "false" || word == "on" || word == "off" || word == "yes"
          || word == "no";
-}
-
-int hex_digit(char c) {
-  if (is_digit(c)) return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
 }
 
 } // namespace
@@ -499,8 +492,8 @@ bool lexer::escape(std::string& out, item& failure) {
       failure = fail("Expected two hexadecimal digits after '\\x', but hit end of line");
       return false;
     }
-    int hi = hex_digit(peek(1));
-    int lo = hex_digit(peek(2));
+    int hi = hex_value(peek(1));
+    int lo = hex_value(peek(2));
     if (hi < 0 || lo < 0) {
       failure = fail("Expected two hexadecimal digits after '\\x', but got '"
                      + std::string(text_.substr(std::min(pos_ + 1, text_.size()), 2)) + "'");

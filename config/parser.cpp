@@ -6,6 +6,7 @@
 #include "config/option_table.hpp"
 #include "protocol/client/go_quote.hpp"
 #include "protocol/number_text.hpp"
+#include "protocol/text.hpp"
 #include "protocol/utf8.hpp"
 
 #include <algorithm>
@@ -65,7 +66,9 @@ std::optional<int64_t> unit_factor(std::string_view suffix) {
 }
 
 bool is_valid_date(std::string_view s) {
-  auto number = [&](size_t at, size_t n) { return leading_number<int>(s.substr(at, n)).value_or(0); };
+  auto number = [&](size_t at, size_t n) {
+    return leading_number<int>(s.substr(at, n)).value_or(0);
+  };
   std::chrono::year_month_day day{std::chrono::year{number(0, 4)},
                                   std::chrono::month{static_cast<unsigned>(number(5, 2))},
                                   std::chrono::day{static_cast<unsigned>(number(8, 2))}};
@@ -342,10 +345,7 @@ bool parser::read_integer(const item& it, value& out, slot s) {
   auto last = first + it.text.size();
   int64_t n = 0;
   auto [end, ec] = std::from_chars(first, last, n);
-  std::string suffix(end, last);
-  for (char& c : suffix)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  auto factor = unit_factor(suffix);
+  auto factor = unit_factor(lower_case({end, last}));
   auto shown = s.secret ? "[REDACTED]" : it.text;
   if (!factor) return fail_at(at(it), "expected integer, but got '" + shown + "'");
   int64_t scaled = 0;

@@ -1,6 +1,8 @@
 #include "http/query.hpp"
 
 #include "protocol/client/go_quote.hpp"
+#include "protocol/hex.hpp"
+#include "protocol/text.hpp"
 #include "protocol/text_list.hpp"
 
 #include <algorithm>
@@ -11,27 +13,11 @@ namespace troupe::http {
 
 namespace {
 
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
 std::optional<std::string> unescape(std::string_view s, bool plus_is_space) {
-  std::string out;
-  for (size_t i = 0; i < s.size(); ++i) {
-    if (s[i] == '%') {
-      int hi = i + 2 < s.size() ? hex_digit(s[i + 1]) : -1;
-      int lo = i + 2 < s.size() ? hex_digit(s[i + 2]) : -1;
-      if (hi < 0 || lo < 0) return std::nullopt;
-      out.push_back(static_cast<char>(hi * 16 + lo));
-      i += 2;
-    } else {
-      out.push_back(s[i] == '+' && plus_is_space ? ' ' : s[i]);
-    }
-  }
-  return out;
+  if (!has_whole_escapes(s)) return std::nullopt;
+  std::string text(s);
+  if (plus_is_space) std::ranges::replace(text, '+', ' ');
+  return percent_decoded(text);
 }
 
 troupe::error bad_value(const char* type, std::string_view name, const char* function,

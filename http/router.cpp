@@ -42,13 +42,8 @@ response not_found() {
 /// A path as it stands in a URL.
 std::string escaped(std::string_view path) {
   constexpr std::string_view plain = "-_.~/$&+,:=@";
-  std::string out;
-  for (unsigned char c : path) {
-    const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (letter || plain.find(static_cast<char>(c)) != std::string_view::npos) out += static_cast<char>(c);
-    else append_hex_escape(out, '%', static_cast<char>(c));
-  }
-  return out;
+  return percent_encoded(
+      path, [&](char c) { return !is_letter(c) && !is_digit(c) && !plain.contains(c); });
 }
 
 std::string html_escaped(std::string_view text) {

@@ -1,12 +1,12 @@
 #include "protocol/service_url.hpp"
 
+#include "protocol/hex.hpp"
 #include "protocol/text.hpp"
 #include "protocol/url.hpp"
 
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <cctype>
 
 namespace troupe {
 
@@ -14,7 +14,6 @@ namespace {
 
 using fault = std::optional<url_fault>;
 
-bool is_hex(char c) { return std::isxdigit(static_cast<unsigned char>(c)) != 0; }
 bool is_ascii(char c) { return static_cast<unsigned char>(c) < 0x80; }
 
 std::string_view trimmed(std::string_view text) { return trim(text, " \t\r\n\v\f"); }
@@ -30,10 +29,7 @@ size_t port_start(std::string_view host) {
   return none ? host.size() : colon;
 }
 
-int value_of(std::string_view escape) {
-  const auto digit = [](char c) { return is_digit(c) ? c - '0' : (c | 0x20) - 'a' + 10; };
-  return digit(escape[1]) * 16 + digit(escape[2]);
-}
+int value_of(std::string_view escape) { return hex_value(escape[1]) * 16 + hex_value(escape[2]); }
 
 bool is_host_char(char c) {
   constexpr std::string_view others = "-_.~!$&'()*+,;=:[]<>\"";
@@ -50,7 +46,7 @@ fault escapes_fault(std::string_view text, url_part where) {
       return url_fault{"invalid character ", text.substr(i, 1), " in host name"};
     }
     const std::string_view escape = text.substr(i, 3);
-    const bool whole = escape.size() == 3 && is_hex(escape[1]) && is_hex(escape[2]);
+    const bool whole = has_whole_escapes(escape);
     // In a host only for what is no ASCII, in a zone for what may stand there anyway, or a blank.
     const bool allowed = whole
                          && (where == url_part::other || escape == "%25"

@@ -51,9 +51,7 @@ std::string one_line(std::string_view text) {
 
 /// libcurl decodes %XX in the login of a proxy.
 std::string with_percent_escaped(const std::string& login) {
-  std::string out;
-  for (const char c : login) out += c == '%' ? std::string("%25") : std::string(1, c);
-  return out;
+  return percent_encoded(login, [](char) { return false; });
 }
 
 milliseconds left_until(steady::time_point deadline) {

@@ -20,9 +20,7 @@ error bad_url(std::string_view text, std::string_view why) {
 /// its zone.
 bool is_host(std::string_view text, bool in_brackets) {
   return !text.empty() && std::all_of(text.begin(), text.end(), [&](char c) {
-    const bool alphanumeric =
-        (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-    return alphanumeric || c == '.' || c == '-' || c == '_'
+    return is_letter(c) || is_digit(c) || c == '.' || c == '-' || c == '_'
            || (in_brackets && (c == ':' || c == '%'));
   });
 }

@@ -14,6 +14,7 @@
 #include "actors/reactor/tls_session.hpp"
 #include "config/read_file.hpp"
 #include "protocol/base64.hpp"
+#include "protocol/text.hpp"
 #include "protocol/url.hpp"
 
 namespace troupe {
@@ -38,18 +39,6 @@ certificate_facts facts_of(X509* cert) {
   const int size = i2d_X509(cert, &der);
   if (size > 0) out.raw.assign(reinterpret_cast<char*>(der), static_cast<size_t>(size));
   OPENSSL_free(der);
-  return out;
-}
-
-/// As Go's url.QueryEscape does it to base64.
-std::string escaped(const std::string& base64_text) {
-  std::string out;
-  for (const char c : base64_text) {
-    if (c == '+') out += "%2B";
-    else if (c == '/') out += "%2F";
-    else if (c == '=') out += "%3D";
-    else out += c;
-  }
   return out;
 }
 
@@ -130,7 +119,7 @@ result<std::string> peer_check::fetch(const link& l, const config::ocsp_peer_opt
     log::debug("Trying OCSP responder url [{}]", redacted_url(url));
     if (url.ends_with('/')) url.pop_back();
     http_question get;
-    get.url = url + "/" + escaped(base64_encode(*question));
+    get.url = url + "/" + query_escaped(base64_encode(*question));
     get.timeout = std::chrono::ceil<std::chrono::milliseconds>(options.ca_timeout);
     get.max_body_bytes = max_ocsp_answer_bytes;
     auto answer = http_fetch(get, stop_.get_token());

@@ -40,13 +40,6 @@ std::string_view known_name(std::string_view oid) {
 /// Of which a subject has one, the last.
 bool is_single(std::string_view name) { return name == "CN" || name == "SERIALNUMBER"; }
 
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
 class name_parser {
 public:
   explicit name_parser(std::string_view text) : text_(text) {}
@@ -100,7 +93,7 @@ private:
       return true;
     }
     if (at_ + 1 == text_.size()) return false;
-    const int high = hex_digit(c), low = hex_digit(text_[++at_]);
+    const int high = hex_value(c), low = hex_value(text_[++at_]);
     if (high < 0 || low < 0) return false;
     gathered_ += static_cast<char>(high * 16 + low);
     return true;
@@ -162,8 +155,7 @@ std::string der_text(const subject_attribute& a) {
   constexpr unsigned char utf8 = 12, printable = 19;
   constexpr std::string_view marks = "'()+,-./ :=?";
   const bool plain = std::all_of(a.value.begin(), a.value.end(), [&](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
-           || marks.find(c) != std::string_view::npos;
+    return is_letter(c) || is_digit(c) || marks.contains(c);
   });
   std::string der(1, static_cast<char>(!a.is_text ? a.tag : plain ? printable : utf8));
   const size_t size = a.value.size();

@@ -74,10 +74,7 @@ private:
   static std::optional<std::string> argument_of(std::string_view op, std::string_view name) {
     if (op.size() < name.size() + 2 || op.back() != ')') return {};
     if (!same_ignoring_case(op.substr(0, name.size()), name) || op[name.size()] != '(') return {};
-    std::string inner(op.substr(name.size() + 1, op.size() - name.size() - 2));
-    for (char& c : inner)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c + 32);
-    return inner;
+    return lower_case(op.substr(name.size() + 1, op.size() - name.size() - 2));
   }
 
   static claim_strings tag_values(const claim_strings& tags, const std::string& name) {

@@ -5,6 +5,8 @@
 #include <cctype>
 #include <utility>
 
+#include "protocol/text.hpp"
+
 namespace troupe {
 
 namespace {
@@ -19,11 +21,7 @@ bool is_secret(std::string_view name, user_field user) {
   if (name.find('\\') != name.npos) return true;
   // Go's JSON reader takes some letters beyond ASCII for plain ones (the long s, the Kelvin sign).
   if (std::any_of(name.begin(), name.end(), [](char c) { return (c & 0x80) != 0; })) return true;
-  auto same = [&](std::string_view secret) {
-    return std::equal(name.begin(), name.end(), secret.begin(), secret.end(), [](char a, char b) {
-      return std::tolower(static_cast<unsigned char>(a)) == b;
-    });
-  };
+  auto same = [&](std::string_view secret) { return same_ignoring_case(name, secret); };
   return std::any_of(secret_names.begin() + (user == user_field::shown ? 1 : 0), secret_names.end(), same);
 }
 

@@ -7,6 +7,7 @@
 #include <stdexcept>
 
 #include "protocol/compress/s2.hpp"
+#include "protocol/text.hpp"
 
 namespace troupe {
 
@@ -35,9 +36,7 @@ std::string gzip_content(std::string_view plain) {
 }
 
 content_encoding accepted_encoding(std::string_view header_value) {
-  std::string text(header_value);
-  std::transform(text.begin(), text.end(), text.begin(),
-                 [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+  const std::string text = lower_case(header_value);
   if (text.empty()) return content_encoding::none;
   if (text.find("snappy") != std::string::npos || text.find("s2") != std::string::npos)
     return content_encoding::snappy;

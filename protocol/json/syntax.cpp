@@ -4,6 +4,8 @@
 #include <format>
 
 #include "protocol/ascii_run.hpp"
+#include "protocol/hex.hpp"
+#include "protocol/text.hpp"
 #include "protocol/utf8.hpp"
 
 namespace troupe {
@@ -12,10 +14,6 @@ namespace {
 constexpr size_t max_excerpt_bytes = 1024;
 
 constexpr bool is_json_blank(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-constexpr bool is_json_digit(char c) { return c >= '0' && c <= '9'; }
-constexpr bool is_json_hex(char c) {
-  return is_json_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
 
 /// A control character as Go escapes it.
 void append_control(std::string& out, char c) {
@@ -170,7 +168,7 @@ private:
     case 'n':
       return word("null");
     default:
-      if (c != '-' && !is_json_digit(c)) return wrong("looking for beginning of value");
+      if (c != '-' && !is_digit(c)) return wrong("looking for beginning of value");
       return number();
     }
   }
@@ -209,15 +207,15 @@ private:
     }
     for (int digit = 0; digit < 4; ++digit) {
       ++at_;
-      if (at_ == text_.size() || !is_json_hex(text_[at_]))
+      if (at_ == text_.size() || hex_value(text_[at_]) < 0)
         return wrong("in \\u hexadecimal character escape");
     }
     return true;
   }
 
   bool digits(std::string_view context) {
-    if (at_ == text_.size() || !is_json_digit(text_[at_])) return wrong(context);
-    while (at_ < text_.size() && is_json_digit(text_[at_]))
+    if (at_ == text_.size() || !is_digit(text_[at_])) return wrong(context);
+    while (at_ < text_.size() && is_digit(text_[at_]))
       ++at_;
     return true;
   }

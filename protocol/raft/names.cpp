@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "protocol/subject/account_functions.hpp"
+#include "protocol/text.hpp"
 
 namespace troupe::raft {
 
@@ -17,9 +18,7 @@ std::string to_text(node_id node) {
   std::string text;
   for (int shift = 56; shift >= 0; shift -= 8) {
     const auto c = static_cast<char>(value(node) >> shift);
-    const bool is_valid =
-        (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z');
-    text += is_valid ? c : '0';
+    text += is_letter(c) || is_digit(c) ? c : '0';
   }
   return text;
 }

@@ -5,6 +5,7 @@
 #include <format>
 #include <optional>
 
+#include "protocol/hex.hpp"
 #include "protocol/text_list.hpp"
 #include "protocol/url.hpp"
 
@@ -40,16 +41,6 @@ bool has_control(std::string_view text) {
   return std::any_of(text.begin(), text.end(), [](unsigned char c) { return c < 0x20 || c == 0x7F; });
 }
 
-bool escapes_are_whole(std::string_view text) {
-  auto hex = [](char c) {
-    return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-  };
-  for (size_t i = 0; i < text.size(); ++i)
-    if (text[i] == '%' && (i + 2 >= text.size() || !hex(text[i + 1]) || !hex(text[i + 2])))
-      return false;
-  return true;
-}
-
 /// "/path?query", or "scheme://host/path".
 verdict read_target(std::string_view target, http_request& out) {
   if (target.empty() || has_control(target)) return refusal{};
@@ -62,7 +53,7 @@ verdict read_target(std::string_view target, http_request& out) {
   if (!target.starts_with('/')) out.target = "/";
   out.target += target;
   const std::string_view path = target.substr(0, target.find('?'));
-  if (!escapes_are_whole(path)) return refusal{};
+  if (!has_whole_escapes(path)) return refusal{};
   out.path = std::string(path);
   return {};
 }
