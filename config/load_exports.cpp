@@ -5,7 +5,6 @@
 #include "protocol/text.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <cstdint>
 
@@ -19,10 +18,7 @@ std::optional<int> load_sampling(load_context& ctx, const value& v) {
   if (auto i = v.get<int64_t>()) {
     n = *i;
   } else if (auto s = v.get<std::string>()) {
-    auto first = s->find_first_not_of(" \t\r\n");
-    auto word = first == std::string::npos ? std::string{} : s->substr(first);
-    word.erase(word.find_last_not_of(" \t\r\n") + 1);
-    if (lower_case(word) == "headers") return 0;
+    if (same_ignoring_case(trim(*s, " \t\r\n"), "headers")) return 0;
     auto digits = s->ends_with('%') ? s->substr(0, s->size() - 1) : *s;
     auto end = digits.data() + digits.size();
     auto [stop, ec] = std::from_chars(digits.data(), end, n);

@@ -26,25 +26,6 @@ std::string upper(std::string_view text) {
   return out;
 }
 
-/// A text, or a list of texts. `what` names the option in errors.
-std::vector<std::string> load_texts(load_context& ctx, const value& v, const std::string& what) {
-  if (auto s = v.get<std::string>()) return {*s};
-  std::vector<std::string> out;
-  auto list = v.get<array>();
-  if (!list) {
-    ctx.error(v, "error parsing " + what + ": unsupported type " + type_name(v));
-    return out;
-  }
-  for (auto& entry : *list) {
-    if (auto s = entry.get<std::string>())
-      out.push_back(*s);
-    else
-      ctx.error(entry,
-                "error parsing " + what + ": unsupported type in array " + type_name(entry));
-  }
-  return out;
-}
-
 /// A file's name or the token itself.
 result<std::string> operator_text(load_context& ctx, const std::string& name) {
   std::string text = name;
@@ -59,7 +40,7 @@ result<std::string> operator_text(load_context& ctx, const std::string& name) {
 void load_operator(load_context& ctx, const value& v) {
   auto& jwts = ctx.options.operators.jwts;
   jwts.clear();
-  for (const std::string& name : load_texts(ctx, v, "operators")) {
+  for (const std::string& name : load_text_list(ctx, v, "operators")) {
     auto token = operator_text(ctx, name);
     auto claims = token ? decode_operator_jwt(*token) : result<operator_claims>(token.error());
     if (!claims)
@@ -72,7 +53,7 @@ void load_operator(load_context& ctx, const value& v) {
 
 void load_trusted_keys(load_context& ctx, const value& v) {
   auto& keys = ctx.options.operators.trusted_keys;
-  keys = load_texts(ctx, v, "trusted");
+  keys = load_text_list(ctx, v, "trusted");
   for (const std::string& key : keys) {
     if (public_key_role(key) != nkey_role::operator_)
       ctx.error(v, "trust key " + go_quote(key) + " required to be a valid public operator nkey");
@@ -231,7 +212,7 @@ bool load_operators(load_context& ctx, std::string_view name, const value& v) {
   } else if (name == "resolver_tls") {
     o.resolver.tls = load_tls(ctx, v);
   } else if (name == "resolver_pinned_accounts") {
-    o.pinned_accounts = load_texts(ctx, v, "resolver_pinned_accounts");
+    o.pinned_accounts = load_text_list(ctx, v, "resolver_pinned_accounts");
   } else if (name == "default_sentinel") {
     if (auto s = ctx.text(v)) o.default_sentinel = *s;
   } else {

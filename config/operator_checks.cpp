@@ -6,6 +6,7 @@
 
 #include "config/fault.hpp"
 #include "protocol/auth/operator_validity.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::config {
 
@@ -22,10 +23,7 @@ std::string operator_keys_text(const std::vector<operator_claims>& operators) {
   std::multiset<std::string> keys;
   for (const operator_claims& one : operators)
     keys.insert(one.data.subject);
-  std::string out;
-  for (const std::string& key : keys)
-    out += (out.empty() ? "" : " ") + key;
-  return "[" + out + "]";
+  return "[" + joined(keys, " ") + "]";
 }
 
 } // namespace

@@ -14,6 +14,7 @@
 #include "protocol/jetstream/stream_rules.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::config {
 namespace {
@@ -285,9 +286,7 @@ std::vector<subcommand> stream_commands(const flag_help& json, const flag_help& 
 }
 
 subcommand fail_subcommand(const flag_help& json, const flag_help& timeout) {
-  std::string kinds;
-  for (const actor_kind& kind : actor_kinds())
-    kinds.append(kinds.empty() ? "" : " ").append(kind.word);
+  const std::string kinds = joined(actor_kinds(), " ", &actor_kind::word);
   return {"fail",
           "<kind> [<server>]",
           "Make an actor of a running server fail, to test its supervision",

@@ -11,6 +11,7 @@
 #include "protocol/client/go_quote.hpp"
 #include "protocol/subject/subject.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -175,10 +176,7 @@ result<void> validate(const server_options& o, const server_options* running) {
   check(validate_default_domains(o), found);
   check(validate_cold_folder(o), found);
   if (found.empty()) return {};
-  std::string all;
-  for (auto& one : found)
-    all += (all.empty() ? "" : "\n") + one;
-  return bad(std::move(all));
+  return bad(joined(found, "\n"));
 }
 
 } // namespace troupe::config

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "protocol/subject/subject.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 namespace {
@@ -168,10 +169,7 @@ std::vector<std::string> role_rights::consumer_names(std::string_view stream) co
 }
 
 std::string role_rights::read_text(std::string_view stream) const {
-  std::string text;
-  for (const std::string& filter : read_filters(stream))
-    text.append(text.empty() ? "" : " ").append(filter);
-  return text;
+  return joined(read_filters(stream), " ");
 }
 
 } // namespace troupe

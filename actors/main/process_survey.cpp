@@ -36,8 +36,8 @@ uint64_t count_descriptors(uint64_t limit) {
 std::chrono::sys_seconds earliest_expiry(const std::vector<x509_ptr>& chain) {
   auto earliest = std::chrono::sys_seconds::max();
   for (const x509_ptr& cert : chain)
-    if (std::tm end{}; ASN1_TIME_to_tm(X509_get0_notAfter(cert.get()), &end) == 1)
-      earliest = std::min(earliest, std::chrono::sys_seconds(std::chrono::seconds(::timegm(&end))));
+    if (const auto end = read_asn1_time(X509_get0_notAfter(cert.get())))
+      earliest = std::min(earliest, *end);
   return earliest;
 }
 

@@ -12,6 +12,7 @@
 #include "actors/reactor/tls_authorities.hpp"
 #include "actors/reactor/tls_chain_rules.hpp"
 #include "actors/reactor/tls_choice.hpp"
+#include "actors/reactor/tls_files.hpp"
 #include "config/tls_names.hpp"
 
 namespace troupe {
@@ -36,9 +37,7 @@ std::string last_problem() {
 }
 
 std::optional<std::chrono::sys_seconds> end_of(const X509* cert) {
-  std::tm when{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &when) != 1) return std::nullopt;
-  return std::chrono::sys_seconds(std::chrono::seconds(::timegm(&when)));
+  return read_asn1_time(X509_get0_notAfter(cert));
 }
 
 /// Errors of one pair of several say which.

@@ -151,4 +151,10 @@ std::vector<int> find_broken_certificates(const std::string& file) {
   return out;
 }
 
+std::optional<std::chrono::sys_seconds> read_asn1_time(const ASN1_TIME* time) {
+  std::tm when{};
+  if (ASN1_TIME_to_tm(time, &when) != 1) return std::nullopt;
+  return std::chrono::sys_seconds(std::chrono::seconds(::timegm(&when)));
+}
+
 } // namespace troupe

@@ -6,7 +6,9 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,5 +39,8 @@ result<std::vector<x509_ptr>> load_authorities(const std::string& ca_file);
 
 /// The lines where certificates begin that do not count, as they are cut off or damaged.
 std::vector<int> find_broken_certificates(const std::string& file);
+
+/// Returns a time of a certificate or an OCSP response, or nothing if it is malformed.
+std::optional<std::chrono::sys_seconds> read_asn1_time(const ASN1_TIME* time);
 
 } // namespace troupe

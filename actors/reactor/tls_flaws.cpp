@@ -9,12 +9,6 @@ namespace troupe {
 
 namespace {
 
-std::optional<std::chrono::sys_seconds> read_asn1_time(const ASN1_TIME* time) {
-  std::tm when{};
-  if (ASN1_TIME_to_tm(time, &when) != 1) return std::nullopt;
-  return std::chrono::sys_seconds(std::chrono::seconds(::timegm(&when)));
-}
-
 std::string shown_time(std::chrono::sys_seconds t) {
   constexpr int64_t latest_s = INT64_MAX / 1'000'000'000; // what fits in nanoseconds
   return rfc3339_nano(std::min<int64_t>(t.time_since_epoch().count(), latest_s) * 1'000'000'000);

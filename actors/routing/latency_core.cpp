@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 
 #include "protocol/headers.hpp"
 #include "protocol/json/reader.hpp"
@@ -40,11 +41,7 @@ std::string canonical(std::string_view key) {
 
 std::vector<std::string_view> split(std::string_view text, char separator) {
   std::vector<std::string_view> out;
-  for (size_t at = 0; at != std::string_view::npos;) {
-    const size_t end = text.find(separator, at);
-    out.push_back(text.substr(at, end - at));
-    at = end == std::string_view::npos ? end : end + 1;
-  }
+  for (const auto part : std::views::split(text, separator)) out.emplace_back(part);
   return out;
 }
 

@@ -54,16 +54,6 @@ struct json_record<rescue_request> {
   });
 };
 
-namespace {
-
-template <class Request>
-std::optional<api_error> decode_required(std::string_view body, unknown_fields rule, Request& out) {
-  if (!check_empty_request(body)) return make_api_error(api_errc::bad_request);
-  return decode_request(body, rule, out);
-}
-
-} // namespace
-
 std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
                                       peer_request& out) {
   if (auto why = decode_required(body, rule, out)) return why;

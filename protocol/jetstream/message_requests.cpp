@@ -15,20 +15,9 @@ struct json_record<message_delete_request> {
   });
 };
 
-namespace {
-
-/// A body without members is no request here, whatever it would mean.
-template <class T>
-std::optional<api_error> decode_needed_request(std::string_view body, unknown_fields rule, T& out) {
-  if (!check_empty_request(body)) return make_api_error(api_errc::bad_request);
-  return decode_request(body, rule, out);
-}
-
-} // namespace
-
 std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
                                       message_get_request& out) {
-  if (std::optional<api_error> e = decode_needed_request(body, rule, out)) return e;
+  if (std::optional<api_error> e = decode_required(body, rule, out)) return e;
   const bool by_seq = out.seq > 0;
   const bool by_last = !out.last_by_subj.empty();
   const bool by_next = !out.next_by_subj.empty();
@@ -42,7 +31,7 @@ std::optional<api_error> read_request(std::string_view body, unknown_fields rule
 
 std::optional<api_error> read_request(std::string_view body, unknown_fields rule,
                                       message_delete_request& out) {
-  return decode_needed_request(body, rule, out);
+  return decode_required(body, rule, out);
 }
 
 std::string to_json(const message_get_request& request) {

@@ -69,7 +69,14 @@ std::optional<api_error> decode_request(std::string_view body, unknown_fields ru
   return make_api_error(api_errc::invalid_json, fault);
 }
 
-/// The same for a request with a `page`. A body that is no object asks for the first one.
+/// As `decode_request`, but a body without members is a bad request, whatever it would mean.
+template <recorded T>
+std::optional<api_error> decode_required(std::string_view body, unknown_fields rule, T& out) {
+  if (!check_empty_request(body)) return make_api_error(api_errc::bad_request);
+  return decode_request(body, rule, out);
+}
+
+/// `decode_request` for a request with a `page`. A body that is no object asks for the first one.
 template <recorded T>
 std::optional<api_error> decode_paged_request(std::string_view body, unknown_fields rule, T& out) {
   if (!looks_like_json_container(body)) return std::nullopt;

@@ -10,6 +10,7 @@
 #include "protocol/mqtt/topic.hpp"
 #include "protocol/subject/account_functions.hpp"
 #include "protocol/text.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe::mqtt {
 
@@ -158,10 +159,7 @@ void add_will_id(std::string& block, uint64_t id) {
 }
 
 std::string with_live_groups(std::string_view block, std::span<const std::string> queues) {
-  std::string marks;
-  for (const std::string& queue : queues)
-    marks.append(marks.empty() ? "" : ",").append(live_mark_of(queue));
-  return add_header(block, live_header, marks);
+  return add_header(block, live_header, joined(queues, ",", live_mark_of));
 }
 
 std::string_view live_groups_of(std::string_view block) {

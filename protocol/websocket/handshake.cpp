@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "protocol/base64.hpp"
 #include "protocol/host_port.hpp"
 #include "protocol/text_list.hpp"
 
@@ -23,14 +24,6 @@ constexpr status bad_request{400, "Bad Request"};
 constexpr status forbidden{403, "Forbidden"};
 constexpr status not_found{404, "Not Found"};
 constexpr status bad_method{405, "Method Not Allowed"};
-
-std::string base64(const unsigned char* bytes, size_t n) {
-  std::string out(4 * ((n + 2) / 3) + 1, '\0');
-  const int length = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()), bytes,
-                                     static_cast<int>(n));
-  out.resize(static_cast<size_t>(length));
-  return out;
-}
 
 /// 16 bytes in base64 are 22 digits and two signs of padding.
 bool is_nonce(std::string_view key) {
@@ -187,7 +180,7 @@ std::string accept_key(std::string_view key) {
   text += key_suffix;
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest;
   ::SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  return base64(digest.data(), digest.size());
+  return base64_encode(std::string(digest.begin(), digest.end()));
 }
 
 result<void> check_header_name(std::string_view name) {

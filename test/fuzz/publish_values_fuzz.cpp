@@ -11,6 +11,7 @@
 #include "protocol/jetstream/fast_batch.hpp"
 #include "protocol/jetstream/schedule_pattern.hpp"
 #include "protocol/jetstream/value_text.hpp"
+#include "protocol/text_list.hpp"
 
 using namespace troupe;
 

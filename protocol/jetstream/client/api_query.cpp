@@ -7,15 +7,13 @@
 #include "protocol/jetstream/client/api_response.hpp"
 #include "protocol/jetstream/move_report.hpp"
 #include "protocol/json/writer.hpp"
+#include "protocol/text_list.hpp"
 
 namespace troupe {
 namespace {
 
 api_query repeatable_query(std::initializer_list<std::string_view> tokens, std::string body = {}) {
-  std::string tail;
-  for (const std::string_view token : tokens)
-    tail.append(tail.empty() ? "" : ".").append(token);
-  return {std::move(tail), std::move(body), after_silence::repeat};
+  return {joined(tokens, "."), std::move(body), after_silence::repeat};
 }
 
 template <class... Rest>
