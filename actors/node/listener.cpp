@@ -170,7 +170,6 @@ bool listener_actor::accept_one() {
   socket->port = peer.port;
   caf::anon_send(hubs_[next_hub_], std::move(socket));
   next_hub_ = (next_hub_ + 1) % hubs_.size();
-  ++accepted_;
   return true;
 }
 

@@ -75,7 +75,6 @@ private:
   accept_backoff backoff_;
   timer retry_;
   nanos started_;
-  uint64_t accepted_ = 0;
   std::string last_error_;
 };
 
