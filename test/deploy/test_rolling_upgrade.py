@@ -207,6 +207,7 @@ class Wanderer(threading.Thread):
 class TwoNodes(UpgradeCase):
     def test_no_message_is_lost_but_by_clients_that_move(self) -> None:
         """From another server and back to it, where there is one."""
+        os.symlink(os.path.join(os.path.dirname(server_binary()), "gcc_runtime"), self.path("gcc_runtime"))  # for the copy
         other = go_server() or shutil.copy(server_binary(), self.path("other"))
         self.start(other, 2)
         for server in (server_binary(), other):

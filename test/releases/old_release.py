@@ -23,8 +23,10 @@ def build(folder: str) -> None:
         sys.exit(SKIPPED)
     with tempfile.TemporaryDirectory(dir=folder) as source:
         subprocess.run(["tar", "-x", "-C", source], input=subprocess.check_output([*git, "archive", COMMIT]), check=True)
-        subprocess.run([f"{source}/deploy/run", "--version"], stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
-        shutil.move(f"{source}/build/release/troupe", folder)
+        # The quick build behaves alike, and compiles in half the time.
+        subprocess.run([f"{source}/deploy/run", "--quick", "--version"], stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
+        for name in ("troupe", "gcc_runtime"):  # the server finds GCC's libraries beside itself
+            shutil.move(f"{source}/build/quick/{name}", folder)
 
 
 def binary() -> str:

@@ -8,7 +8,7 @@ import unittest
 
 from harness import server_binary, wait_until
 from harness.backup_case import BackupCase
-from harness.commands import command
+from harness.commands import command, start_as
 from harness.reload_case import troupe_only
 
 USER = 65534
@@ -26,9 +26,7 @@ class AsRoot(BackupCase):
         a.store("S")
 
     def as_user(self, *args: object) -> "subprocess.Popen[str]":
-        with open(server_binary(), "rb") as binary:  # its folder may be closed to that user
-            return subprocess.Popen([f"/proc/self/fd/{binary.fileno()}", *map(str, args)], user=USER, group=USER, extra_groups=[],
-                                    pass_fds=[binary.fileno()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=self.home)
+        return start_as(USER, *args, cwd=self.home)
 
     def scheduled(self, *args: object) -> tuple[int, str]:
         with self.as_user("backup", self.to, *args) as run:

@@ -14,6 +14,7 @@ import unittest
 
 from harness import Server, pub, run_binary, server_binary, wait_until
 from harness.certificates import Authority
+from harness.commands import start_as
 from harness.jetstream import Asker
 from harness.peer import recent_go_server
 from harness.status_case import LOGIN, USERS, StatusCase, metric, problems
@@ -147,10 +148,9 @@ class Commands(StatusCase):
     @unittest.skipIf(os.geteuid() != 0 or os.environ.get("WIRE_SANITIZED"), "needs root, and a binary that any user can run")
     def test_reload_is_refused_to_other_users(self) -> None:
         server = self.start(config="")
-        with open(server_binary(), "rb") as binary:  # its folder may be closed to that user
-            done = subprocess.run([f"/proc/self/fd/{binary.fileno()}", "reload", str(server.pid)], user=65534,
-                                  pass_fds=[binary.fileno()], capture_output=True, text=True, timeout=10)
-        self.assertEqual((done.returncode, "permission denied" in done.stderr), (1, True), done.stderr)
+        with start_as(65534, "reload", server.pid) as run:
+            said = run.communicate(timeout=10)[0]
+        self.assertEqual((run.returncode, "permission denied" in said), (1, True), said)
         self.assertNotIn("Reloaded", server.log())
 
     def test_the_flag_for_the_base_path_overrides_the_file(self) -> None:
