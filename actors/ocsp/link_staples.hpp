@@ -1,7 +1,7 @@
 // Checks the OCSP staple of the peer of a route or a gateway.
 //
-// A dialing peer cannot always send one (reactor/staple_exchange.hpp), and 0.1.0 links servers that
-// staple with servers that do not. So a responder is asked about a peer without a staple. A good
+// A dialing peer cannot always send one (reactor/staple_exchange.hpp), and a cluster may mix
+// servers with and without one. So a responder is asked about a peer without a staple. A good
 // response stands in for the staple while it is current, or until a reload makes a new check.
 // Only a trusted self-signed certificate passes without a good status: no authority can revoke it.
 #pragma once
