@@ -48,10 +48,9 @@ void link_pacing::on_signal(const pace_signal& signal, std::string_view account,
   case ask_for_names:
     peer_knows_names_ = true;
     return own_.on_asked(now);
-  case renewal:
-    return; // `on_heard` has renewed the holds
-  case ask_for_interest:
-    return; // the link's proxy answers it
+  case renewal:          // `on_heard` has renewed the holds
+  case ask_for_interest: // the link's proxy answers it
+    return;
   }
 }
 

@@ -120,8 +120,7 @@ link_census take_census(const census_input& known) {
     }
     const bool is_in_domain = other.jetstream && shares_domain(other, known);
     if (is_in_domain && other.can_replicate) out.raft_peers.push_back(other.name);
-    else if (is_in_domain && other.runs == software::troupe)
-      out.unfit_peers.push_back(other.name);
+    else if (is_in_domain && other.runs == software::troupe) out.unfit_peers.push_back(other.name);
     if (other.jetstream) count_jetstream(out, id, other, known);
   }
   // A nats-server without JetStream sends its clients' requests to those that have it.

@@ -49,9 +49,9 @@ void write_incident_metrics(metrics_writer& w, const observe::incident_table& in
           {"account", "headers", "length", "origin", "queue", "reply", "subject"});
   w.family("troupe_mqtt_left_out", metric_type::counter,
            "Deliveries, headers, retained messages and sessions that MQTT clients did not get.");
-  samples(event::mqtt_left_out, "cause",
-          {"header", "no topic", "qos 2", "retained", "session", "subscription", "too large",
-           "will"});
+  samples(
+      event::mqtt_left_out, "cause",
+      {"header", "no topic", "qos 2", "retained", "session", "subscription", "too large", "will"});
   w.family("troupe_mqtt_store_troubles", metric_type::counter,
            "Refusals, losses and waits of MQTT's session store and retained messages.");
   samples(event::mqtt_store, "cause",

@@ -110,7 +110,7 @@ private:
   backup_order_core core_;
   std::optional<std::string> entered_;
   std::set<account_stream> held_;
-  bool is_first_ = true;            // survey
+  bool is_first_ = true; // survey
 };
 
 } // namespace
