@@ -80,7 +80,7 @@ troupe_list(TROUPE_SANITIZED_address wire
   cluster_hostile gateway_hostile leaf_hostile monitor_hostile mqtt_hostile cluster_compression leaf_routing
   attacks store_files reload_links levels
   jetstream consumers mirrors backup disk_faults store_kill replicas_failover private_subjects mqtt_session_ends
-  mqtt_store stop failures supervision lanes lanes_streams tokens own_consumers role_inboxes audit monitor_tickets drafts)
+  mqtt_store stop floor supervision lanes lanes_streams tokens own_consumers role_inboxes audit monitor_tickets drafts)
 
 # --long threads runs these on the server with the thread sanitizer: all work that crosses reactors or lanes.
 troupe_list(TROUPE_SANITIZED_thread wire
