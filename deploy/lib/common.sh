@@ -31,7 +31,7 @@ default_jobs() {
 jobs=${TROUPE_JOBS:-$(default_jobs 2250)}
 
 # shellcheck disable=SC2034  # for the scripts that source this file
-server_cpu_minutes=23 quick_cpu_minutes=12 # cold builds at 2 GHz, with installing; see bench/README.md
+server_cpu_minutes=20 quick_cpu_minutes=12 # with an empty compiler cache; see bench/README.md
 
 # minutes CPU-MINUTES: how long that much work takes with this machine's jobs. The longest units and tests limit
 # the gain from more than 6.
