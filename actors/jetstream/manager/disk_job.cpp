@@ -190,7 +190,10 @@ result<void> run_step(const manager_parts& parts, disk_job& job) {
 } // namespace
 
 void carry_out(const manager_parts& parts, disk_job& job) {
-  if (std::exchange(job.follows_failure, false)) parts.storage->commits->drain();
+  if (std::exchange(job.follows_failure, false)) {
+    parts.storage->commits->drain();
+    parts.tools->reopenings->await(parts.storage->directory->directory_of(job.stream.meta.id));
+  }
   job.done.how = run_step(parts, job);
   if (job.done.how) settle_removed_group(*parts.storage, job);
   job.done.has_more_consumers = job.consumers.has_more;

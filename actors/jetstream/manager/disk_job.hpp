@@ -16,7 +16,7 @@ struct disk_job {
   slot_step step;
   slot_order order;
   local_stream stream;
-  bool follows_failure = false; // the commit thread may still have writes of the last actor
+  bool follows_failure = false; // writes or a reopening of the last actor may still be under way
   stream_succession carried;    // `open_files` uses it up, `regroup` changes it
   stream_setup setup;           // for `open_files`, as far as the manager knows it
   stream_handle suspended;      // takes the files of `open_files`, in place of a new actor

@@ -554,7 +554,8 @@ void stream_actor::reopen_if_due() {
   const reopening plan = role_->plan_reopening();
   const auto open = [to = address(), files = setup_.files, options = setup_.store,
                      config = core_->config(), label = label_of(setup_),
-                     has_group = setup_.group.has_value(), mending = plan.mending] {
+                     has_group = setup_.group.has_value(), mending = plan.mending,
+                     listed = setup_.tools->reopenings->add(setup_.store.directory)] {
     const result<void> mended =
         mending ? storage::carry_out({files.get(), options.directory, options.key}, *mending)
                 : result<void>();

@@ -14,6 +14,7 @@
 #include "actors/jetstream/space/space_meter.hpp"
 #include "actors/jetstream/stream/cluster_tools.hpp"
 #include "actors/jetstream/stream/manager_link.hpp"
+#include "actors/jetstream/stream/open_reopenings.hpp"
 #include "actors/jetstream/stream/opened_store.hpp"
 #include "actors/jetstream/stream/stream_messages.hpp"
 #include "actors/jetstream/stream/stream_tenant.hpp"
@@ -54,6 +55,7 @@ struct stream_tools {
   std::uint64_t most_waiting_bytes = 128 << 20;
   std::int64_t max_payload = 1 << 20;
   std::shared_ptr<subject_formats> formats = std::make_shared<subject_formats>();
+  std::shared_ptr<open_reopenings> reopenings = std::make_shared<open_reopenings>();
   std::shared_ptr<cluster_tools> cluster; // nullptr: the node cannot join a JetStream cluster
   std::shared_ptr<cold_tools> cold;       // nullptr: it has no `cold_storage`
   tenant_factory make_tenant;             // may be empty
